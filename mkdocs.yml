@@ -62,6 +62,7 @@ nav:
           - guide/templates.md
       - Schedule and trigger:
           - guide/schedules.md
+          - guide/calendars.md
           - guide/backfills.md
           - guide/signals.md
           - guide/start-on.md

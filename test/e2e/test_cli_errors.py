@@ -77,3 +77,10 @@ def test_a_failed_step_has_its_reason_code_and_traceback(node):
     assert step["fields"]["exit_code"] == 1
     assert step["traceback"].startswith("Traceback")
     assert "  | TypeError: int()" in node.tutti("errors", "crash", "-o", "text").stdout
+
+
+def test_a_directory_does_not_hide_the_workflow_of_its_name(node):
+    node.push("workflow: {id: beside, owner: me, jobs: [job: {id: a, type: noop}]}")
+    (node.folder / "beside").mkdir()
+    assert "SUCCEEDED" in node.tutti("run", "beside").stdout
+    assert "directory" in node.tutti("run", "./beside", code=None).stderr

@@ -53,6 +53,10 @@ std::string declaration_text(const json_value& declaration) {
   for (const std::string name : {"timezone", "freshness"})
     if (const auto value = text_of(declaration, name); !value.empty())
       page.append(", ").append(name).append(" ").append(one_line(value));
+  if (const auto& calendar = member(declaration, "calendar"); !calendar.is_null()) {
+    const auto name = one_line(text_of(calendar, "name"));
+    page += name.empty() ? ", on business days" : ", calendar " + name;
+  }
   if (const auto late = text_of(member(declaration, "late"), "message"); !late.empty())
     page += "\nLate: " + one_line(late);
   for (const auto& warning : strings_of(declaration, "warnings"))

@@ -9,3 +9,16 @@ test.each([
 ])('%s is an interval only if it is even', (cron, text) =>
   expect(describeTrigger({ cron })).toBe(text),
 );
+
+test.each([
+  [{}, 'At 18:00, on business days'],
+  [{ on_holiday: 'run' }, 'Daily at 18:00'],
+  [{ business_day: -1 }, 'At 18:00, on the last business day of the month'],
+  [{ business_day: -2 }, 'At 18:00, on business day 2 from the end of the month'],
+  [
+    { cron: '0 18 15 * *', on_holiday: 'next' },
+    'At 18:00, on day 15 of the month, or on the next business day',
+  ],
+])('with a calendar, %o is described by its business days', (fields, text) => {
+  expect(describeTrigger({ cron: '0 18 * * *', ...fields }, 'bank')).toBe(text);
+});

@@ -1,7 +1,7 @@
 import cronstrue from 'cronstrue';
-import type { TimeTrigger } from '../api/types';
+import type { BusinessCalendar, TimeTrigger } from '../api/types';
 
-type Timing = Pick<TimeTrigger, 'cron' | 'expression' | 'interval'>;
+type Timing = Pick<TimeTrigger, 'cron' | 'expression' | 'interval' | 'on_holiday' | 'business_day'>;
 
 /** A step restarts with each hour or day, so one that does not divide it is no even interval. */
 function listUnevenSteps(cron: string) {
@@ -22,7 +22,7 @@ function listUnevenSteps(cron: string) {
 }
 
 /** A time trigger in words, or as it is written if there are none for it. */
-export function describeTrigger({ cron, expression, interval }: Timing) {
+function describeTimes({ cron, expression, interval }: Timing) {
   if (interval) return `Every ${interval}`;
   const text = cron ?? expression ?? '';
   try {
@@ -36,6 +36,27 @@ export function describeTrigger({ cron, expression, interval }: Timing) {
   } catch {
     return text;
   }
+}
+
+function businessDays({ on_holiday, business_day }: Timing, calendar?: BusinessCalendar) {
+  if (business_day === -1) return ', on the last business day of the month';
+  if (business_day)
+    return `, on business day ${Math.abs(business_day)} ${business_day < 0 ? 'from the end ' : ''}of the month`;
+  const action = on_holiday ?? (calendar ? 'skip' : 'run');
+  if (action === 'run') return '';
+  return action === 'skip' ? ', on business days' : `, or on the ${action} business day`;
+}
+
+/** The times of a trigger, and the days to which the calendar of its workflow limits them. */
+export function describeTrigger(trigger: Timing, calendar?: BusinessCalendar) {
+  const days = businessDays(trigger, calendar);
+  const times = describeTimes(trigger);
+  return days ? times.replace(/^Daily at/, 'At') + days : times;
+}
+
+export function calendarLabel(calendar: BusinessCalendar) {
+  const name = typeof calendar === 'string' ? calendar : calendar.name;
+  return name ? `calendar ${name}` : 'inline calendar';
 }
 
 /** How often it fires, without the time of day: that is in the zone of the trigger, not the reader's. */

@@ -55,7 +55,10 @@ void follow_triggers(start_list& list, reader& read, const std::string& id, cons
     element.owner = std::string{owner->name};
   std::set<std::string> seen;
   for (const auto& x : *definition->time_triggers) {
-    element.trigger = model::to_json(x);
+    auto shown = x;
+    if (x.calendar) // A list of starts has no other sign of the calendar.
+      shown.on_holiday = x.on_holiday.value_or("skip");
+    element.trigger = model::to_json(shown);
     const auto trigger = cron::trigger_of(x);
     const auto made = cron::make_schedule(trigger, id, schedule->subscribed);
     if (made && seen.insert(cron::trigger_text(trigger)).second)

@@ -60,6 +60,7 @@ _EXPORTS = {
     "mail": "steps.messages",
     "notebook": "steps.notebook",
     "now": "_api.recorded",
+    "previous_business_date": "_api.control",
     "random": "_api.recorded",
     "repeat": "_api.control",
     "run_date": "_api.control",
@@ -89,6 +90,7 @@ if TYPE_CHECKING:
     from tutti._api.control import data_interval as data_interval
     from tutti._api.control import each as each
     from tutti._api.control import is_none as is_none
+    from tutti._api.control import previous_business_date as previous_business_date
     from tutti._api.control import repeat as repeat
     from tutti._api.control import run_date as run_date
     from tutti._api.control import run_time as run_time

@@ -81,9 +81,10 @@ def workflow(function: Callable[..., Any] | None = None, /, **options: Unpack[Wo
         description: Default: the docstring.
         owner: Default: the user who pushes the workflow first.
         tags: Tags of the workflow.
-        schedule: A cron expression, a word such as "@daily", a `timedelta`, a dict with `cron` or `every` (and `timezone`, `catchup` and
-            `params`), or a list of these.
+        schedule: A cron expression, a word such as "@daily", a `timedelta`, a dict with `cron` or `every` (and `timezone`, `catchup`,
+            `on_holiday`, `business_day` and `params`), or a list of these.
         timezone: Of `schedule` and `due`. Default: "UTC".
+        calendar: The business days for `schedule`, `due` and backfills: a name in tutti.yaml, or a dict such as `{"holidays": dates}`.
         catchup: Which missed runs start: "all", "latest", "none" or a duration. Needs `schedule`.
         start_on: Signals that start a run, with the arguments that they set, such as `{"db/orders": ["day"]}`.
         on_signal: A signal, or a list of signals that must all have a new event. A dict names the parameters that become arguments.

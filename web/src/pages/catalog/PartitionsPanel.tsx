@@ -4,6 +4,7 @@ import { useApi } from '../../api/queries';
 import type { SignalDeclaration } from '../../api/types';
 import { count, plural } from '../../lib/format';
 import { hrefWith, useUrlQuery } from '../../lib/url';
+import { calendarLabel } from '../../lib/schedule';
 import { CheckField } from '../../ui/Field';
 import { Panel } from '../../ui/Panel';
 import { Empty, ErrorNote } from '../../ui/states';
@@ -25,12 +26,17 @@ import {
 import { GridView } from './GridView';
 import { useGrid } from './useGrid';
 
-function declarationText({ partitions, timezone, freshness }: SignalDeclaration) {
+function declarationText({ partitions, timezone, calendar, freshness }: SignalDeclaration) {
   const dimensions = Object.entries(partitions).map(
     ([param, values]) =>
       `${param}: ${typeof values === 'string' ? values : `${values.length} values`}`,
   );
-  return [...dimensions, timezone, freshness && `freshness ${freshness}`]
+  return [
+    ...dimensions,
+    timezone,
+    calendar && calendarLabel(calendar),
+    freshness && `freshness ${freshness}`,
+  ]
     .filter(Boolean)
     .join(', ');
 }

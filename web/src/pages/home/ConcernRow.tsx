@@ -25,6 +25,8 @@ function verdict(concern: AttentionEntry): [Kind, string] {
       return ['wait', 'Signal late'];
     case 'missed_key':
       return ['wait', 'Events missed'];
+    case 'calendar':
+      return ['wait', 'Calendar runs out'];
     case 'gap':
       return ['wait', 'Gap in the schedule'];
     case 'retention':

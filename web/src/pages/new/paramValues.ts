@@ -17,7 +17,7 @@ export const NO_PARAMS: ParamValues = { fields: {}, texts: {}, others: {} };
 
 /** The server sets these for each run. A default would freeze them. */
 export const isBuiltInParam = (name: string) =>
-  /^((TARGET_|LOCAL_|DERIVED_)?RUN_(TS|DATE|HOUR)\w*|DATA_INTERVAL_\w+|WORKFLOW_CRON_TIMEZONE|DSL_DEFAULT_TZ|owner|workflow_(instance_|run_)?id|step_(attempt_id|id|instance_uuid))$/.test(
+  /^((TARGET_|LOCAL_|DERIVED_)?RUN_(TS|DATE|HOUR)\w*|TARGET_BUSINESS_DATE_\w+|DATA_INTERVAL_\w+|WORKFLOW_CRON_TIMEZONE|DSL_DEFAULT_TZ|owner|workflow_(instance_|run_)?id|step_(attempt_id|id|instance_uuid))$/.test(
     name,
   );
 

@@ -47,6 +47,8 @@ function scheduleOf(cron: string, timezone: string): Schedule {
 function readTiming(workflow: Keys, isScheduled: boolean): Timing | undefined {
   const { schedule } = workflow;
   if (workflow.time_triggers ?? workflow.start_on ?? workflow.signal_triggers) return undefined;
+  // The fields would describe a schedule on business days as a daily one.
+  if (workflow.calendar) return undefined;
   if (!schedule) return { isScheduled, schedule: everyMorning() };
   if (typeof schedule === 'string' && !schedule.includes('=')) {
     const timezone = textIn(workflow.timezone);

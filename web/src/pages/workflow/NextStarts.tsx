@@ -18,6 +18,7 @@ import { Panel } from '../../ui/Panel';
 import { ScheduleFields } from '../../ui/ScheduleFields';
 import { Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
+import { BusinessDays } from './BusinessDays';
 import { useSource } from './history';
 
 /** The edits need a YAML library, which is not in the initial bundle. */
@@ -31,7 +32,7 @@ interface Props {
 
 export function NextStarts({ version, latest }: Props) {
   const { workflow, metadata } = version;
-  const { id, time_triggers: triggers = [] } = workflow;
+  const { id, calendar, time_triggers: triggers = [] } = workflow;
   const source = useSource(id, metadata.workflow_version_id).data;
   const env = environmentOf(id);
   const isInFiles =
@@ -64,7 +65,7 @@ export function NextStarts({ version, latest }: Props) {
         {triggers.map((trigger, i) => (
           <div key={i} className="row">
             <span className="grow soft" title={trigger.cron}>
-              {describeTrigger(trigger)}, {trigger.timezone ?? 'UTC'}
+              {describeTrigger(trigger, calendar)}, {trigger.timezone ?? 'UTC'}
             </span>
             {isEditable && (
               <ActionButton
@@ -73,7 +74,7 @@ export function NextStarts({ version, latest }: Props) {
                 requires={['edit', `workflow:${id}`]}
                 confirm={{
                   title: 'Remove this schedule?',
-                  text: `${id} gets a new version without "${describeTrigger(trigger)}".`,
+                  text: `${id} gets a new version without "${describeTrigger(trigger, calendar)}".`,
                   verb: 'Remove',
                 }}
                 run={() => remove(i)}
@@ -81,6 +82,7 @@ export function NextStarts({ version, latest }: Props) {
             )}
           </div>
         ))}
+        {calendar && <BusinessDays calendar={calendar} />}
         {isEditable && <NewSchedule version={version} latest={latest} />}
         {isInFiles && (
           <p className="note">
@@ -134,7 +136,7 @@ function NewSchedule({ version, latest }: Props) {
       return 'Nothing has changed';
     setSchedule(undefined);
     const when = version.is_active ? 'is scheduled' : 'is scheduled once you activate it';
-    return `${id} ${when}: ${describeTrigger(entry)}`;
+    return `${id} ${when}: ${describeTrigger(entry, version.workflow.calendar)}`;
   };
   return (
     <>

@@ -28,8 +28,14 @@ const SERVER_METADATA = [
   'git_info',
 ];
 
-const timingOf = ({ cron, expression, interval, timezone }: TimeTrigger) =>
-  toJson([cron, expression, interval, timezone]);
+const timingOf = ({
+  cron,
+  expression,
+  interval,
+  timezone,
+  on_holiday,
+  business_day,
+}: TimeTrigger) => toJson([cron, expression, interval, timezone, on_holiday, business_day]);
 
 async function prepareYaml(text: string) {
   return { checked: await validate(text), send: (query: Precondition) => push(text, query) };

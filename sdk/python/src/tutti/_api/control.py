@@ -120,6 +120,21 @@ def run_time() -> dt.datetime:
     return dt.datetime.fromtimestamp(int(milliseconds) / 1000, dt.timezone.utc) if milliseconds else dt.datetime.now(dt.timezone.utc)
 
 
+def previous_business_date() -> dt.date:
+    """The last business day before `run_date()`, in the workflow's `calendar`. In a plain call, the last weekday before today.
+
+    It works only in a workflow function. In a step, it raises Fatal."""
+    if tracer := active_tracer.get():
+        try:
+            return cast(dt.date, tracer.built_in("previous_business_date"))
+        except KeyError:
+            raise Fatal("previous_business_date() needs the workflow option calendar") from None
+    if current().uuid:
+        raise Fatal("call previous_business_date() in the workflow function, and pass its value to the step")
+    today = dt.date.today()
+    return today - dt.timedelta(days={0: 3, 6: 2}.get(today.weekday(), 1))
+
+
 def data_interval() -> tuple[dt.datetime, dt.datetime]:
     """The start and end of the period that the run covers, in the time zone of its schedule. In a plain call, yesterday.
 

@@ -7,6 +7,7 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal, Protocol, TypedDict
 
+from tutti._api.calendar import Calendar
 from tutti._api.location import user_location
 from tutti.errors import DefinitionError
 
@@ -30,6 +31,8 @@ class Trigger(TypedDict, total=False):
     every: Duration
     timezone: str
     catchup: str | dt.timedelta
+    on_holiday: Literal["skip", "next", "previous", "run"]
+    business_day: int
     params: Mapping[str, Any]
 
 
@@ -91,6 +94,7 @@ class WorkflowOptions(TypedDict, total=False):
     schedule: str | dt.timedelta | Trigger | Sequence[str | dt.timedelta | Trigger]
     catchup: str | dt.timedelta
     timezone: str
+    calendar: Calendar
     start_on: SignalKeys | Sequence[SignalKeys]
     on_signal: str | Sequence[str] | Mapping[str, Sequence[str]]
     on_failure: Hooks

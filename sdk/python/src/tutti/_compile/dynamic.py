@@ -58,7 +58,8 @@ def driver_node(workflow: DeclaredWorkflow, arguments: Mapping[str, Expr], editi
                               "of in step_defaults", function_location(function))
     node = Node("python", "result", None, function_location(function), result_schema(function, edition.hints_results), workflow, options,
                 is_result=True, is_hint=edition.hints_results, function=freeze(function), whole_blobs=True)
-    node.args = {**arguments, **{BUILT_IN_PREFIX + name: expr for name, expr in BUILTINS.items()}}
+    node.args = {**arguments, **{BUILT_IN_PREFIX + name: expr for name, expr in BUILTINS.items()
+                                 if name != "previous_business_date" or "calendar" in workflow.settings}}
     defaults |= {"retry_on": exception_names(defaults["retry_on"], node.location)} if "retry_on" in defaults else {}
     node.driver = {"step_defaults": Codec().encode(defaults, ANY), "signal_sources": list(signal_sources(workflow.settings)),
                    "step_concurrency": workflow.settings.get("step_concurrency") or DEFAULT_CONCURRENCY,

@@ -9,6 +9,7 @@ import warnings
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from tutti._api.calendar import calendar_json
 from tutti._api.options import Trigger, WorkflowOptions, check_options
 from tutti._compile.param_schema import param_schema
 from tutti._compile.reads import SIGNALED_PARAM
@@ -24,13 +25,10 @@ _INITIATOR = "params.getFromInstance('INITIATOR_TYPE')"
 
 # Options that become a field of `workflow`, and those that become a field of `properties`.
 _FIELDS: dict[str, Callable[[Any], Any]] = {"name": str, "description": str, "tags": tag_list, "timeout": duration_json,
-                                            "result_from": str.upper, "fail_on_warning": bool,
+                                            "result_from": str.upper, "fail_on_warning": bool, "calendar": calendar_json,
                                             "renamed_from": lambda ids: [ids] if isinstance(ids, str) else list(ids)}
 _PROPERTIES: dict[str, Callable[[Any], Any]] = {
-    "owner": str,
-    "due": str,
-    "step_concurrency": int,
-    "access_control": dict,
+    "owner": str, "due": str, "step_concurrency": int, "access_control": dict,
     "retention": lambda policy: {name: value if name.endswith("_runs") else _age_json(name, value) for name, value in policy.items()},
 }
 
@@ -57,7 +55,7 @@ def _schedule_entry(schedule: str | dt.timedelta | Trigger, schemas: Mapping[str
     own: Trigger = {"cron": schedule} if isinstance(schedule, str) else {"every": schedule} if isinstance(schedule, dt.timedelta) else schedule
     check_options(own, Trigger)
     trigger = without_none(cron=own.get("cron"), every=duration_json(own["every"]) if "every" in own else None, timezone=own.get("timezone"),
-                           catchup=_catchup(own.get("catchup")))
+                           catchup=_catchup(own.get("catchup")), on_holiday=own.get("on_holiday"), business_day=own.get("business_day"))
     if params := own.get("params"):
         if unknown := params.keys() - schemas.keys():
             raise ValueError(f"a trigger sets the parameter {min(unknown)}, but the workflow has no such argument")

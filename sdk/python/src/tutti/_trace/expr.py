@@ -265,4 +265,5 @@ BUILTINS = {
     "run_time": Builtin("(new DateTime(RUN_TS).withZone(DateTimeZone.UTC).toString(\"yyyy-MM-dd'T'HH:mm:ss.SSSZZ\"))", DATETIME),
     "interval_start": Builtin("DATA_INTERVAL_START", DATETIME),
     "interval_end": Builtin("DATA_INTERVAL_END", DATETIME),
+    "previous_business_date": Builtin("TARGET_BUSINESS_DATE_MINUS_1_ISO", DATE),
 }

@@ -42,7 +42,8 @@ def version_of(stored: Json) -> int:
 
 
 def _triggers(workflow: Json) -> Json:
-    return {name: workflow[name] for name in _TRIGGER_FIELDS if workflow.get(name)}
+    triggers = {name: workflow[name] for name in _TRIGGER_FIELDS if workflow.get(name)}
+    return triggers and triggers | {"calendar": workflow.get("calendar")}
 
 
 def _are_same_triggers(new: Json, deployed: Json) -> bool:

@@ -6,6 +6,7 @@ import datetime as dt
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Literal
 
+from tutti._api.calendar import Calendar, calendar_json
 from tutti._http.protocol import Api, Operation, api_path
 from tutti.client._workflows import request_uuid
 
@@ -24,11 +25,11 @@ def _bound_text(bound: Bound) -> str | None:
 
 
 def declare(api: Api, name: str, partitions: Mapping[str, Dimension] | None, timezone: str | None,
-            freshness: dt.timedelta | str | None) -> Operation[dict[str, Any]]:
+            freshness: dt.timedelta | str | None, calendar: Calendar | None) -> Operation[dict[str, Any]]:
     if isinstance(freshness, dt.timedelta):
         freshness = f"{int(freshness.total_seconds())}s"
     dimensions = partitions and {param: values if isinstance(values, str) else list(values) for param, values in partitions.items()}
-    fields = {"name": name, "partitions": dimensions, "timezone": timezone, "freshness": freshness}
+    fields = {"name": name, "partitions": dimensions, "timezone": timezone, "freshness": freshness, "calendar": calendar and calendar_json(calendar)}
     return api.call("POST", api_path("signal-declarations"), {"signal": {key: value for key, value in fields.items() if value is not None}})
 
 

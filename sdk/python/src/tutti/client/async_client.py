@@ -9,6 +9,7 @@ import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, TypeVar, cast, overload
 
+from tutti._api.calendar import Calendar
 from tutti._http.connection import Connection
 from tutti._http.protocol import Api, Request
 from tutti._http.settings import load_settings
@@ -210,8 +211,8 @@ class AsyncClient:
         return await self._connection.run(_workflows.send_signal(self._api, name, params))
 
     async def declare_signal(self, name: str, *, partitions: Mapping[str, Dimension] | None = None, timezone: str | None = None,
-                             freshness: dt.timedelta | str | None = None) -> dict[str, Any]:
-        return await self._connection.run(_partitions.declare(self._api, name, partitions, timezone, freshness))
+                             freshness: dt.timedelta | str | None = None, calendar: Calendar | None = None) -> dict[str, Any]:
+        return await self._connection.run(_partitions.declare(self._api, name, partitions, timezone, freshness, calendar))
 
     async def list_partitions(self, signal: str, *, start: Bound = None, end: Bound = None, params: Mapping[str, int | str] | None = None,
                               limit: int = 100) -> dict[str, Any]:

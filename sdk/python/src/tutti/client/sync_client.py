@@ -7,6 +7,7 @@ import os
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, overload
 
+from tutti._api.calendar import Calendar
 from tutti._http.connection import Connection
 from tutti._http.protocol import Api, Request
 from tutti._http.settings import load_settings
@@ -247,7 +248,7 @@ class Client:
         return self._connection.run(_workflows.send_signal(self._api, name, params))
 
     def declare_signal(self, name: str, *, partitions: Mapping[str, Dimension] | None = None, timezone: str | None = None,
-                       freshness: dt.timedelta | str | None = None) -> dict[str, Any]:
+                       freshness: dt.timedelta | str | None = None, calendar: Calendar | None = None) -> dict[str, Any]:
         """Declares the partitions of a signal and how fresh it must be, in place of an earlier declaration. Returns the declaration.
 
         Args:
@@ -255,11 +256,12 @@ class Client:
             partitions: By param, a period or a list of values, such as `{"hour": "hourly", "region": ["eu", "us"]}`. Default: none.
             timezone: Of the periods. Default: UTC.
             freshness: How long after its end a period may be incomplete, such as "2h". Default: the signal is never late.
+            calendar: The business days, as for a workflow. Default: every day.
 
         Raises:
             BadRequest: The declaration is invalid.
         """
-        return self._connection.run(_partitions.declare(self._api, name, partitions, timezone, freshness))
+        return self._connection.run(_partitions.declare(self._api, name, partitions, timezone, freshness, calendar))
 
     def list_partitions(self, signal: str, *, start: Bound = None, end: Bound = None, params: Mapping[str, int | str] | None = None,
                         limit: int = 100) -> dict[str, Any]:

@@ -78,6 +78,11 @@ public final class Workflow extends Scope {
     return this;
   }
 
+  /** Limits the schedule, the deadline and backfills to the business days of this calendar of the project's {@code tutti.yaml}. */
+  public Workflow calendar(String name) {
+    return field("calendar", name);
+  }
+
   /**
    * Adds a trigger that starts a run when each of these signals has an event for the same key. For each signal, a map gives its parameters: a
    * {@link Param} of this workflow receives the value and joins the signals, and a string or an integer is a condition.

@@ -214,6 +214,9 @@ class BuilderTest {
     workflow.step("call", "Http").param("http", Map.of("url", Value.of(TestNode.URL)));
     assertEquals("1", TestNode.CLIENT.push(workflow).version());
     assertTrue(workflow.toJson().contains("SEQUENTIAL"));
+    var unknown = assertThrows(RuntimeException.class, () -> TestNode.CLIENT.push(workflow.calendar("bank")));
+    assertTrue(unknown.getMessage().contains("unknown calendar [bank]"), unknown.getMessage());
+    assertEquals("2", TestNode.CLIENT.push(workflow.field("calendar", Map.of("weekdays", "SUN-THU"))).version());
   }
 
   @Test
