@@ -1,50 +1,155 @@
-"""Names tables and files as OpenLineage does, for `reads` and `writes` of the artifact `tutti_data`."""
+"""Names tables and files, so that all steps and sources call the same data the same. docs/guide/lineage.md lists the names."""
 
 from __future__ import annotations
 
+import dataclasses
+import os
 import pathlib
-from collections.abc import Iterable, Sequence
-from typing import NamedTuple
+from collections.abc import Collection, Mapping
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
-from tutti._data.binding import Bindings
-from tutti._data.drivers.base import Database
-from tutti._data.scanner import Statement
-from tutti._data.table_names import Name, lineage_of
+from tutti._data import address
+from tutti._data.connection import Connection
+from tutti._data.table_names import Name
 
-# The server keeps no more of each list.
-_DATASETS_MAX = 200
+if TYPE_CHECKING:
+    from tutti._data.drivers.base import Database
+
+# Whether letter case tells tables apart: never, only in quoted names, or always.
+Case = Literal["ignored", "folded", "exact"]
 
 
 class Dataset(NamedTuple):
     namespace: str
     name: str
+    table: str = ""  # CONNECTION/TABLE. A write sends the signal of that name.
 
 
-def to_json(datasets: Iterable[Dataset]) -> list[dict[str, str]]:
-    return [dataset._asdict() for dataset in list(dict.fromkeys(datasets))[:_DATASETS_MAX]]
+class _System(NamedTuple):
+    defaults: Name = ("", "")  # the parts before the table's own name; empty if only the session knows
+    defaults_query: str = ""
+    port: str = ""
+    case: Case = "ignored"
 
 
-def table(database: Database, name: str) -> Dataset:
-    """May run a query, so no result of the session may be open."""
-    return _qualify(database, [tuple(name.split("."))])[0]
+_SYSTEMS = {
+    "postgres": _System(("", "public"), "SELECT current_database(), current_schema()", "5432", "folded"),
+    "redshift": _System(("", "public"), "SELECT current_database(), current_schema()", "5439"),
+    "duckdb": _System(("", "main"), "SELECT current_database(), current_schema()"),
+    "snowflake": _System(("", "public"), "SELECT current_database(), current_schema()"),
+    "mssql": _System(("", "dbo"), "SELECT db_name(), schema_name()", "1433"),
+    "trino": _System(("", ""), "SELECT current_catalog, current_schema", "8080"),
+    "databricks": _System(("", "default"), "SELECT current_catalog(), current_database()"),
+    "spark": _System(("spark_catalog", "default")),
+    "bigquery": _System(case="exact"),
+    "mysql": _System(("",), "SELECT database()", "3306", "exact"),
+    "clickhouse": _System(("default",), "SELECT currentDatabase()", case="exact"),
+    "sqlite": _System(()),
+}
+# One server has several protocols, and each client chooses its own.
+_STANDARD_PORTS = {"clickhouse": ("8123", "8443", "9000", "9440"), "databricks": ("443",), "spark": ("7077", "10000", "15002")}
+_VISIBLE_TABLES = ("SELECT relname::text, nspname::text FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace "
+                   "WHERE relpersistence <> 't' AND relname IN ({}) AND pg_catalog.pg_table_is_visible(c.oid)")
 
 
-def of_statements(database: Database, statements: Sequence[Statement], bindings: Bindings) -> tuple[list[Dataset], list[Dataset]]:
-    """What they read, and what they write. May run a query, like `table`."""
-    reads, writes = lineage_of(statements, lambda name: bindings[name], database.dialect)
-    datasets = _qualify(database, reads + writes)
-    return datasets[:len(reads)], datasets[len(reads):]
+@dataclasses.dataclass(frozen=True)
+class Naming:
+    """What the names of tables mean in one database."""
 
+    system: str
+    namespace: str
+    case: Case
+    defaults: Name
+    home: str  # the database or catalog of the connection
+    connection: str  # as the step names it, which an environment may lead elsewhere
+    resolved: Mapping[Name, Name] = dataclasses.field(default_factory=dict)  # names that `defaults` would complete wrongly
 
-def _qualify(database: Database, names: list[Name]) -> list[Dataset]:
-    """Adds the database and the schema where a name omits them."""
-    kind, _, path = database.namespace.partition("://")
-    defaults: Name = ()
-    if names and kind in ("postgres", "postgresql"):
+    def dataset(self, name: Name) -> Dataset:
+        name = self.resolved.get(name, name)
+        if self.system == "sqlite" and len(name) == 2 and name[0].lower() in ("main", "temp"):
+            name = name[1:]
+        missing = len(self.defaults) + 1 - len(name)
+        if missing >= 0:
+            name = tuple(part or default for part, default in zip(("",) * missing + name, (*self.defaults, ""), strict=True))
+        parts = [part.lower() if self.case == "ignored" else part for part in name]
+        is_home = len(parts) > 1 and parts[0].lower() == self.home.lower()
+        table = ".".join(filter(None, parts[1:] if is_home else parts))
+        return Dataset(self.namespace, ".".join(filter(None, parts)), f"{self.connection}/{table}" if self.connection else "")
+
+    def in_session(self, database: Database, names: Collection[Name]) -> Naming:
+        """With the session's current schema, and what else decides these names. Runs queries, so no result may be open."""
+        query = _SYSTEMS.get(self.system, _System()).defaults_query
+        if not query:
+            return self
         with database.translated_errors():
-            defaults = tuple(database.one_row("SELECT current_database(), coalesce(current_schema(), 'public')"))
-    elif kind == "duckdb":
-        defaults = (pathlib.PurePath(path).stem, "main")
-    texts = [".".join(defaults[:max(0, len(defaults) + 1 - len(name))] + name) for name in names]
-    ignores_case = kind in ("duckdb", "sqlite")
-    return [Dataset(database.namespace, text.lower() if ignores_case else text) for text in texts]
+            defaults = tuple(part or default for part, default in zip(database.one_row(query), self.defaults, strict=True))
+            ignores_case = self.system == "mysql" and database.one_row("SELECT @@lower_case_table_names")[0]
+            return dataclasses.replace(self, defaults=defaults, home=self.home or defaults[0], case="ignored" if ignores_case else self.case,
+                                       resolved=_resolved(self.system, database, names))
+
+
+def naming(kind: str, settings: Mapping[str, Any], connection: str = "") -> Naming:
+    """`settings` are those of `address.settings_of`, or of a dbt profile."""
+    system = address.system_of(kind)
+    known = _SYSTEMS.get(system, _System(()))
+    stated = [str(settings.get(name) or "") for name in ("database", "schema")]
+    if system == "duckdb":
+        stated[0] = pathlib.PurePath(settings.get("path", "")).name.strip(":").partition(".")[0]
+    defaults = tuple(part or default for part, default in zip(stated, known.defaults, strict=False))
+    return Naming(system, _namespace(system, settings, known.port), known.case, defaults, defaults[0] if defaults else "", connection)
+
+
+def naming_of(connection: Connection, name: str) -> Naming:
+    """`name` is that of the connection in the step's settings."""
+    return naming(connection.kind, address.settings_of(connection), name)
+
+
+def naming_in(database: Database, connection: str) -> Naming:
+    found = naming_of(database.connection, connection)
+    # libpq can take the host from a service file or a variable.
+    return dataclasses.replace(found, namespace=database.namespace) if found.namespace == "postgres" else found
+
+
+def table(database: Database, name: str, connection: str) -> Dataset:
+    """For a name that is a setting, and so has no quotes. Runs queries, so no result of the session may be open."""
+    found = naming_in(database, connection)
+    if found.case == "folded" and name != name.lower():
+        exists = database.one_row(f"SELECT to_regclass({database.placeholder(1)}) IS NOT NULL", [database.quote_name(name)])[0]
+        name = name if exists else name.lower()
+    parts = tuple(name.split("."))
+    return found.in_session(database, [parts]).dataset(parts)
+
+
+def at_location(uri: str, table: str = "") -> Dataset:
+    """A file, a directory, or a table that is one."""
+    scheme, separator, rest = uri.partition("://")
+    if not separator or scheme == "file":
+        path = rest if separator else uri.removeprefix("file:")
+        # A relative path is in the working directory, which each attempt has for itself.
+        return Dataset("file", os.path.realpath(path) if os.path.isabs(path) else path, table)
+    bucket, _, key = rest.partition("/")
+    return Dataset(f"{'s3' if scheme in ('s3a', 's3n') else scheme}://{bucket}", key.rstrip("/") or "/", table)
+
+
+def _namespace(system: str, settings: Mapping[str, Any], default_port: str) -> str:
+    if settings.get("path"):
+        return f"{system}://{settings['path']}"
+    if settings.get("account"):
+        return f"{system}://{str(settings['account']).lower().replace('_', '-')}"
+    # The first of several hosts, so that a failover renames nothing.
+    host, port = (str(settings.get(name) or "").partition(",")[0] for name in ("host", "port"))
+    if not host:
+        return system
+    port = "" if port in _STANDARD_PORTS.get(system, ()) else port or default_port
+    return f"{system}://{host if host.startswith('/') else host.lower()}{port and ':'}{port}"
+
+
+def _resolved(system: str, database: Database, names: Collection[Name]) -> dict[Name, Name]:
+    """PostgreSQL searches several schemas. In DuckDB, the first of two parts can be a database."""
+    if system == "postgres" and (bare := [name[0] for name in names if len(name) == 1]):
+        query = _VISIBLE_TABLES.format(", ".join(database.placeholder(number + 1) for number in range(len(bare))))
+        return {(name,): (schema, name) for name, schema in database.execute(query, bare).rows}
+    if system == "duckdb" and (pairs := [name for name in names if len(name) == 2]):
+        catalogs = {row[0].lower() for row in database.execute("SELECT database_name FROM duckdb_databases() WHERE NOT internal").rows}
+        return {name: (name[0], "main", name[1]) for name in pairs if name[0].lower() in catalogs}
+    return {}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import datetime
 import decimal
 import re
@@ -11,6 +12,7 @@ from typing import Any
 
 from tutti._data import datasets, programs, results
 from tutti._data.errors import DataError
+from tutti._data.lineage import Check, Lineage
 from tutti._data.report import Report
 from tutti._data.results import Column, Result, Row
 
@@ -77,14 +79,15 @@ class Expectation:
         number = decimal.Decimal(int(value) if isinstance(value, bool) else str(value))
         return not number.is_nan() and self._bounds.get("min", number) <= number <= self._bounds.get("max", number)
 
-    def conclude(self, report: Report, checked: list[datasets.Dataset]) -> None:
+    def conclude(self, report: Report, checked: list[datasets.Dataset], *, is_whole: bool) -> None:
         """Called after the last row. Adds the result to the report, and fails the step unless the check passed or only warns."""
         if taken := next((name for name in _OUTPUTS if name in report.outputs), None):
             raise DataError(f"the column {taken} cannot be an output, because a check has that output itself; rename it with AS")
         passed = self._failed_rows == 0 and (self.wants_no_rows or self._rows > 0)
         report.outputs |= {"check_passed": passed, "failed_rows": self._failed_rows}
-        report.data["checks"] = [{"status": "passed" if passed else "warned" if self._warns else "failed",
-                                  "message": "" if passed else self._summary(), "datasets": datasets.to_json(checked)}]
+        checks = [Check("passed" if passed else "warned" if self._warns else "failed", checked, message="" if passed else self._summary(),
+                        is_whole=is_whole)]
+        report.lineage = dataclasses.replace(report.lineage or Lineage(), checks=checks)
         if passed:
             return
         preview = report.data["preview"] = results.preview(self._columns, self._examples, truncated=self._failed_rows > len(self._examples))
@@ -96,7 +99,7 @@ class Expectation:
         programs.attach("failed check.md", f"{self._summary().capitalize()}.\n\n{table}")
         if not self._warns:
             # Nothing is committed, so the report has no reads or writes. A row is never cut, because a part of a secret is not masked.
-            Report({name: report.outputs[name] for name in _OUTPUTS}, report.data).write()
+            Report({name: report.outputs[name] for name in _OUTPUTS}, report.data, Lineage(checks=checks)).write()
             shown = [line for line in lines[:_ROWS_IN_MESSAGE] if len(line) <= _MESSAGE_ROWS_CHARACTERS_MAX // _ROWS_IN_MESSAGE]
             more = f"; and {self._failed_rows - len(shown):,} more" if shown and self._failed_rows > len(shown) else ""
             raise DataError(self._summary() + (f": {'; '.join(shown)}" if shown else "") + more)

@@ -5,13 +5,14 @@ from __future__ import annotations
 import importlib
 from typing import Any
 
-from tutti._data import connection, datasets, drivers, expectation, external_id, own_transactions, results, scanner, stop, table_names, transaction
+from tutti._data import connection, drivers, expectation, external_id, own_transactions, results, scanner, stop, table_names, transaction
 from tutti._data.binding import Bindings
 from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
 from tutti._data.expectation import Expectation
 from tutti._data.report import Report
 from tutti._data.scanner import Statement
+from tutti._data.sql_lineage import Recorder
 
 
 def warm_up() -> None:
@@ -94,10 +95,12 @@ def _run(database: Database, statements: list[Statement], bindings: Bindings, pa
     settings = params["sql"]
     guard = _Guard(database, bindings, atomic=settings["transaction"])
     watch = None if settings["transaction"] else own_transactions.Watch(database)
+    recorder = Recorder(database, settings.get("connection", ""), bindings)
     for number, statement in enumerate(statements, start=1):
         place = f"statement {number} of {len(statements)}"
         try:
             with database.translated_errors():
+                recorder.before(statement)
                 guard.before(statement)
                 if number < len(statements):
                     result = database.run(statement, bindings)
@@ -117,10 +120,10 @@ def _run(database: Database, statements: list[Statement], bindings: Bindings, pa
     if watch:
         watch.conclude()
     report.data["connection"] = database.connection.name
-    reads, writes = datasets.of_statements(database, statements, bindings)
+    flow = recorder.flow()
+    report.lineage = flow.lineage()
     if check:
-        check.conclude(report, writes or reads)
-    report.data |= {"reads": datasets.to_json(reads), "writes": datasets.to_json(writes)}
+        check.conclude(report, flow.checked(), is_whole=not settings.get("references") and not any(statement.names for statement in statements))
     return report
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
@@ -9,7 +10,7 @@ from tutti._data.scanner import OTHER, Dialect, Statement, Token
 
 Name = tuple[str, ...]
 
-_MODIFIERS = frozenset({"only", "lateral", "if", "not", "exists", "table"})
+_MODIFIERS = frozenset({"only", "lateral", "if", "not", "exists", "table", "into", "concurrently"})
 _TEMPORARY = frozenset({"temp", "temporary"})
 _QUERY_STARTS = frozenset({"select", "delete", "update", "merge"})
 _CLAUSES_AFTER_FROM = frozenset({"where", "group", "having", "order", "limit", "window", "qualify", "union", "except", "intersect", "returning",
@@ -19,11 +20,31 @@ _SUBQUERY_STARTS = frozenset({"select", "with", "values", "from", "pivot", "unpi
 # In other databases, WITH can be recursive without the keyword.
 _EXPLICIT_RECURSION = frozenset({"postgresql", "duckdb", "mysql", "spark"})
 _DATA_KEYWORDS = frozenset({"select", "with", "from", "insert", "replace", "update", "delete", "merge", "create", "truncate"})
+_OTHER_KEYWORDS = frozenset({"drop", "alter", "rename", "refresh", "load", "copy"})
+_ROUTINES = frozenset({"procedure", "proc", "function", "trigger", "rule", "policy", "event", "task", "macro", "package", "publication", "stream"})
+# Between a verb and its table.
+_WRITE_OPTIONS = frozenset({"or", "replace", "ignore", "abort", "fail", "rollback", "low_priority", "high_priority", "delayed", "quick", "overwrite"})
 
 
 class Tables(NamedTuple):
     reads: list[Name]
     writes: list[Name]
+
+
+class Effect(NamedTuple):
+    """What one statement does to tables."""
+
+    reads: Sequence[Name] = ()
+    writes: Sequence[Name] = ()
+    drops: Sequence[Name] = ()
+    renames: Sequence[tuple[Name, Name]] = ()
+    creates: bool = False  # The written table is a new one.
+    is_temporary: bool = False
+    changes_rows: bool = True  # False if it only defines the table.
+
+    @property
+    def names(self) -> list[Name]:
+        return [*self.reads, *self.writes, *self.drops, *itertools.chain(*self.renames)]
 
 
 def tables_of(statements: Sequence[Statement], resolve: Callable[[str], object], dialect: Dialect = OTHER) -> Tables:
@@ -42,33 +63,29 @@ def tables_of(statements: Sequence[Statement], resolve: Callable[[str], object],
     return Tables(*([name for name in dict.fromkeys(names) if name not in temporary] for names in (reads, writes)))
 
 
-def lineage_of(statements: Sequence[Statement], resolve: Callable[[str], object], dialect: Dialect) -> Tables:
-    """Like `tables_of`, but it follows renames, and leaves out the tables that the statements create and then rename or drop."""
-    reads, writes = tables_of(statements, resolve, dialect)
-    created: set[Name] = set()
-    transient: set[Name] = set()
-    renamed: list[Name] = []
-    for statement in statements:
-        if statement.keyword not in ("create", "drop", "alter", "rename"):
-            continue
-        reader = _Reader(statement, resolve)
-        if statement.keyword == "create":
-            created.update(reader.writes)
-            transient.difference_update(reader.writes)
-        elif statement.keyword == "drop":
-            transient |= created.intersection(reader.all_names())
-        for old, new in reader.renames() if statement.keyword in ("alter", "rename") else ():
-            if old in created:
-                transient.add(old)
-            else:
-                renamed.append(old)
-            created.add(new)
-            transient.discard(new)
-            writes.append(new)
-    # A table that is moved aside for its replacement is no input.
-    reads += [name for name in renamed if name not in created]
-    writes = [name for name in writes if name not in renamed or name in created]
-    return Tables(*([name for name in dict.fromkeys(names) if name not in transient] for names in (reads, writes)))
+def effect_of(statement: Statement, resolve: Callable[[str], object], dialect: Dialect, *, keeps_case: bool = False) -> Effect:
+    """Unquoted names are in lower case, unless `keeps_case` is set."""
+    keyword, words = statement.keyword, statement.words
+    is_block = keyword in ("begin", "declare", "if")
+    is_routine = keyword == "create" and next((word for word in words if word in _ROUTINES | {"table", "view"}), "") in _ROUTINES
+    if is_routine or not (is_block or keyword in _DATA_KEYWORDS or keyword in _OTHER_KEYWORDS):
+        return Effect()
+    reader = _Reader(statement, resolve, dialect, keeps_case=keeps_case)
+    if keyword == "drop":
+        return Effect(drops=reader.names_after("table", "view", ",") if not {"table", "view"}.isdisjoint(words[1:3]) else ())
+    if keyword in ("alter", "rename"):
+        return Effect(renames=reader.renames())
+    if keyword in ("refresh", "load"):
+        return Effect(writes=reader.names_after("view" if keyword == "refresh" else "into")[:1])
+    outer = reader.outer_words()
+    if keyword == "copy":
+        named = reader.names_after("copy")[:1]
+        return Effect(reads=named or reader.reads) if "to" in outer or not named else Effect(writes=named)
+    is_temporary = (keyword == "create" and not _TEMPORARY.isdisjoint(itertools.takewhile(lambda word: word not in ("table", "view"), words))
+                    ) or reader.selects_into_temporary
+    return Effect(reader.reads, reader.targets(), is_temporary=is_temporary,
+                  creates=is_temporary or (keyword == "create" and "exists" not in words[:7]),
+                  changes_rows=keyword != "create" or bool(reader.reads) or not {"as", "select", "clone", "location"}.isdisjoint(outer))
 
 
 def names_in(statement: Statement, resolve: Callable[[str], object]) -> list[Name]:
@@ -76,15 +93,18 @@ def names_in(statement: Statement, resolve: Callable[[str], object]) -> list[Nam
     return list(dict.fromkeys(_Reader(statement, resolve).all_names()))
 
 
-def _identifier(token: Token) -> str | None:
+def _identifier(token: Token, *, keeps_case: bool = False) -> str | None:
     if token.kind == "word":
-        return token.text.lower()
+        return token.text if keeps_case else token.text.lower()
     quote = token.text[:1]
     return token.text[1:-1].replace(quote * 2, quote) if token.kind == "quoted" and quote in '"`[' else None
 
 
 class _Reader:
-    def __init__(self, statement: Statement, resolve: Callable[[str], object], dialect: Dialect = OTHER) -> None:
+    def __init__(self, statement: Statement, resolve: Callable[[str], object], dialect: Dialect = OTHER, *, keeps_case: bool = False) -> None:
+        self._keeps_case = keeps_case
+        self._aliases: dict[Name, Name] = {}
+        self.selects_into_temporary = False
         self._dialect = dialect
         self._tokens = statement.tokens
         self._resolve = resolve
@@ -107,6 +127,24 @@ class _Reader:
                 self._add(names, index + 1)
         return [(old, old[:-1] + new if is_alter and len(new) == 1 else new) for old, new in zip(names[::2], names[1::2], strict=False)]
 
+    def targets(self) -> list[Name]:
+        """In SQL Server and MySQL, UPDATE and DELETE can name their table by its alias."""
+        names_alias = self._word(0) in ("update", "delete")
+        return [self._aliases.get(name, name) if names_alias else name for name in self.writes]
+
+    def names_after(self, *words: str) -> list[Name]:
+        names: list[Name] = []
+        for index in range(len(self._tokens)):
+            if self._word(index) in words:
+                self._add(names, index + 1)
+        return names
+
+    def outer_words(self) -> set[str]:
+        """Those outside parentheses."""
+        words = list(map(self._word, range(len(self._tokens))))
+        depths = itertools.accumulate((word == "(") - (word == ")") for word in words)
+        return {word for word, depth in zip(words, depths, strict=True) if not depth}
+
     def all_names(self) -> list[Name]:
         names: list[Name] = []
         for index in range(len(self._tokens)):
@@ -128,17 +166,36 @@ class _Reader:
         elif before == ".":
             return
         elif self._starts_target(index, keyword):
-            self._add(self.writes, index + 1)
+            self._add_target(index + 1, keyword)
             self._scopes[-1] = "truncate" if keyword == "truncate" else "query"
         elif word == "join" or (word == "," and scope == "from") or self._starts_sources(index, keyword):
             self._add_source(index)
         elif word in _QUERY_STARTS or (word in _CLAUSES_AFTER_FROM and scope == "from"):
             self._scopes[-1] = "query"
 
+    def _add_target(self, index: int, keyword: str) -> None:
+        if self._word(index - 1) != "into":
+            while self._word(index) in _WRITE_OPTIONS and self._word(index + 1) not in (".", "(", "set", ""):
+                index += 1
+            # A later word introduces the table, or there is none.
+            if self._word(index) in ("into", "from") or (keyword == "insert" and self._word(index) in ("all", "first", "directory", "local")):
+                return
+        elif keyword == "select" and self._word(index) in ("outfile", "dumpfile"):
+            return
+        elif keyword == "select" and self._word(index) in _TEMPORARY and self._word(index + 1) not in ("from", "."):
+            self.selects_into_temporary = True
+            index += 1
+        if (self._word(index), self._word(index + 1)) != ("top", "("):
+            self._add(self.writes, index)
+
     def _add_source(self, index: int) -> None:
         found: list[Name] = []
-        self._add(found, index + 1, is_source=True)
-        self.reads += [name for name in found if not any(name == common and index in scope for common, scope in self._common)]
+        end = self._add(found, index + 1, is_source=True)
+        for name in found:
+            spellings = (name, (".".join(name).lower(),)) if self._keeps_case else (name,)
+            if not any(common in spellings and index in scope for common, scope in self._common):
+                self.reads.append(name)
+                self._aliases[self._name_at(end + (self._word(end) == "as"))[0]] = name
         self._scopes[-1] = "from"
 
     def _starts_target(self, index: int, keyword: str) -> bool:
@@ -146,8 +203,10 @@ class _Reader:
         if word in ("table", "view"):
             return keyword == "create" and index <= 5 and "(" not in map(self._word, range(index))
         if word == "update":
-            return before in ("", "(", ")") and self._word(index + 1) != "set"
-        return word in ("into", "truncate") or (word, before) == ("from", "delete") or (word, self._scopes[-1]) == (",", "truncate")
+            return before in ("", "(", ")", ";", "begin") and self._word(index + 1) != "set"
+        if word == "truncate" or (word in ("insert", "merge", "delete") and before in ("", ";")):
+            return self._word(index + 1) != "("
+        return word == "into" or (before, word) in (("delete", "from"), ("insert", "overwrite")) or (word, self._scopes[-1]) == (",", "truncate")
 
     def _starts_sources(self, index: int, keyword: str) -> bool:
         """Not in `EXTRACT(day FROM time)` or `IS DISTINCT FROM`."""
@@ -192,18 +251,32 @@ class _Reader:
                 return index
         return len(self._tokens)
 
-    def _add(self, names: list[Name], index: int, *, is_source: bool = False) -> None:
+    def _add(self, names: list[Name], index: int, *, is_source: bool = False) -> int:
+        """Returns the index after the name."""
         while self._word(index) in _MODIFIERS:
             index += 1
         if (self._word(index), self._word(index + 1)) == ("identifier", "(") and self._word(index + 2).startswith(":"):
             names.append(tuple(str(self._resolve(self._tokens[index + 2].text[1:])).split(".")))
-            return
+            return index + 4
+        name, end = self._name_at(index)
+        is_function = is_source and self._word(end) == "("
+        if name and not is_function:
+            names.append(name)
+        return end
+
+    def _name_at(self, index: int) -> tuple[Name, int]:
+        """In BigQuery, a project can have dashes, and one pair of quotes can enclose all parts."""
+        is_bigquery = self._keeps_case and self._dialect.backend == "bigquery"
         parts: list[str] = []
-        while index < len(self._tokens) and self._word(index) not in _NO_NAMES and (part := _identifier(self._tokens[index])):
-            parts.append(part)
+        while (index < len(self._tokens) and self._word(index) not in _NO_NAMES
+               and (part := _identifier(self._tokens[index], keeps_case=self._keeps_case))):
+            if parts and self._word(index - 1) == "-":
+                part = f"{parts.pop()}-{part}"
+            parts += part.split(".") if is_bigquery else [part]
+            if self._word(index + 1) != "." and not (is_bigquery and self._word(index + 1) == "-"):
+                return tuple(parts), index + 1
             index += 2
-            if self._word(index - 1) != ".":
-                break
-        is_function = is_source and self._word(index - 1) == "("
-        if parts and not is_function:
-            names.append(tuple(parts))
+            if self._word(index) == ".":  # DATABASE..TABLE is in the default schema.
+                parts.append("")
+                index += 1
+        return tuple(parts), index

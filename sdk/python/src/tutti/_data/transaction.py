@@ -7,6 +7,7 @@ The step's external ID is a JSON object that says how far an attempt has come:
     committed    the database has confirmed the commit
     autocommit   it may have run statements that no rollback undoes; durable before it does
     outputs      what the step reports if it has committed; absent if they do not fit
+    tables       by namespace, the names and signals of the tables that it has written; absent if they do not fit
     url          a checksum, because a connection may be changed between attempts
 """
 
@@ -23,9 +24,12 @@ from typing import Any
 
 from tutti._data import drivers, external_id, stop
 from tutti._data.connection import Connection
+from tutti._data.datasets import Dataset
 from tutti._data.drivers.base import Database, Outcome
 from tutti._data.errors import ConnectionLost, DataError
+from tutti._data.lineage import Lineage
 from tutti._data.report import Report
+from tutti._runtime.run_warnings import warn
 
 Progress = dict[str, Any]
 
@@ -139,9 +143,12 @@ def _commit(database: Database, progress: Progress, report: Report, *, read_only
     transaction_id = database.transaction_id(read_only=read_only)
     if transaction_id is None:
         return database.commit()
-    pending = progress | {"transaction": transaction_id, "outputs": report.outputs}
-    if len(_encode(pending | {"committed": True})) > external_id.MAX_BYTES:
-        del pending["outputs"]
+    pending = progress | {"transaction": transaction_id, "outputs": report.outputs, "tables": {}}
+    for dataset in report.lineage.writes if report.lineage else ():
+        pending["tables"].setdefault(dataset.namespace, {})[dataset.name] = dataset.table
+    for name in ("tables", "outputs"):
+        if len(_encode(pending | {"committed": True})) > external_id.MAX_BYTES:
+            del pending[name]
     try:
         external_id.report(_encode(pending))
         stop.check()
@@ -175,7 +182,11 @@ def _settle(database: Database, earlier: Progress) -> Outcome:
 def _finish_earlier(database: Database, earlier: Progress, outcome: Outcome) -> None:
     if outcome == Outcome.COMMITTED and "outputs" in earlier:
         print("An earlier attempt has committed the transaction, so it is not repeated.")
-        return Report(earlier["outputs"], {"connection": database.connection.name}).write()
+        if "tables" not in earlier:
+            warn("lineage_incomplete", "an earlier attempt has committed, but the list of its tables is lost, so they are not announced. Send "
+                                       "their signals with 'tutti signal'")
+        written = [Dataset(namespace, *names) for namespace, tables in earlier.get("tables", {}).items() for names in tables.items()]
+        return Report(earlier["outputs"], {"connection": database.connection.name}, Lineage(writes=dict.fromkeys(written))).write()
     external_id.close()
     if outcome == Outcome.COMMITTED:
         raise DataError(f"an earlier attempt has committed its changes, but the rows that it returned are lost. {_RESTART_ADVICE}")

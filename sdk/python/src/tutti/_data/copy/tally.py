@@ -6,11 +6,12 @@ import dataclasses
 from collections.abc import Iterator
 from typing import Any
 
-from tutti._data import datasets, results
+from tutti._data import results
 from tutti._data.copy.plan import Plan
 from tutti._data.copy.rows import Batch, Rows, limited, records_of
 from tutti._data.copy.text_table import TextTable
 from tutti._data.datasets import Dataset
+from tutti._data.lineage import Lineage
 from tutti._data.report import Report
 
 
@@ -54,12 +55,12 @@ class Tally:
     def report(self, location: str, target: Dataset | None) -> Report:
         # The artifact has the type names of a `Sql` step.
         columns = [column._replace(type="string") if column.type == "text" else column for column in self._columns]
-        data = {"row_count": self.row_count, "reads": datasets.to_json(self._sources),
-                "writes": [target._asdict()] if target else [],
+        data = {"row_count": self.row_count,
                 "preview": results.preview(columns, self._first_rows, truncated=self.row_count > len(self._first_rows))}
         data |= self._plan
         if self._text_rows:
             self.outputs["text"] = self._table.to_text(self.row_count)
         if target:
             print(f"copied {self.row_count:,} {'row' if self.row_count == 1 else 'rows'} to {location}")
-        return Report({"row_count": self.row_count, "location": location, **self.outputs}, data)
+        lineage = Lineage(self._sources, {target: [source for source in self._sources if source != target]} if target else {})
+        return Report({"row_count": self.row_count, "location": location, **self.outputs}, data, lineage)

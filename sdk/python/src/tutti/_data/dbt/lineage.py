@@ -1,53 +1,79 @@
-"""Finds the datasets of a dbt invocation in its `manifest.json`."""
+"""Reads the tables of a dbt invocation, with their parents, descriptions and tests, from its `manifest.json`."""
 
 from __future__ import annotations
 
+import re
+from collections.abc import Iterable
 from typing import Any
 
-from tutti._data import datasets
-from tutti._data.datasets import Dataset
+from tutti._data.datasets import Dataset, Naming
 from tutti._data.dbt import run_results
+from tutti._data.lineage import Check, Lineage
 
-# The server keeps no more.
-_CHECKS_MAX = 200
+Json = dict[str, Any]
+
+_TABLE_TYPES = ("model", "seed", "snapshot", "source")
 _CHECK_STATUSES = {"fail": "failed", "error": "failed", "runtime error": "failed", "warn": "warned", "pass": "passed"}
 
 
-def lineage_of(manifest: dict[str, Any], succeeded: list[str], namespace: str | None) -> dict[str, Any]:
-    """`reads` and `writes` of the nodes with these IDs. Without a `namespace`, that of the adapter has no host."""
-    if not manifest:
-        return {}
-    nodes = manifest.get("nodes", {}) | manifest.get("sources", {})
-    written = [key for key in succeeded if nodes.get(key, {}).get("resource_type") in ("model", "seed", "snapshot")]
-    pending, seen = list(succeeded), set(succeeded)
-    read: list[str] = []
-    while pending:
-        for key in nodes.get(pending.pop(), {}).get("depends_on", {}).get("nodes", []):
-            if key in nodes and key not in seen:
-                seen.add(key)
-                # An ephemeral model is no table; what it reads counts instead.
-                (pending if nodes[key].get("config", {}).get("materialized") == "ephemeral" else read).append(key)
-    return {"reads": datasets.to_json(_dataset_of(nodes[key], manifest, namespace) for key in sorted(read)),
-            "writes": datasets.to_json(_dataset_of(nodes[key], manifest, namespace) for key in written)}
-
-
-def checks_of(manifest: dict[str, Any], results: list[dict[str, Any]], namespace: str | None) -> list[dict[str, Any]]:
-    """The results of data tests and of source freshness, the worst first."""
-    nodes = manifest.get("nodes", {}) | manifest.get("sources", {})
-    checks: list[dict[str, Any]] = []
+def lineage_of(manifest: Json, results: list[Json], naming: Naming) -> Lineage:
+    """The nodes that have succeeded are written. What else they, the failed nodes and the tests depend on is read."""
+    graph = _Graph(manifest, naming)
+    lineage = Lineage()
+    reads: set[Dataset] = set()
     for result in results:
-        [outcome] = run_results.nodes_of([result])
-        node = nodes.get(result["unique_id"])
-        if not node or outcome.type not in ("test", "source") or outcome.status not in _CHECK_STATUSES:
-            continue
-        own = result["unique_id"] if outcome.type == "source" else node.get("attached_node")
-        keys = [own] if own else node.get("depends_on", {}).get("nodes", [])
-        checks.append({"name": outcome.name, "status": _CHECK_STATUSES[outcome.status], "message": outcome.message,
-                       "datasets": datasets.to_json(_dataset_of(nodes[key], manifest, namespace) for key in keys if key in nodes)})
-    return sorted(checks, key=lambda check: ("failed", "warned", "passed").index(check["status"]))[:_CHECKS_MAX]
+        key, status = result["unique_id"], result["status"]
+        node = graph.nodes.get(key, {})
+        if node.get("resource_type") in ("test", "source") and status in _CHECK_STATUSES:
+            [outcome] = run_results.nodes_of([result])
+            lineage.checks.append(Check(_CHECK_STATUSES[status], graph.tables_behind(graph.tested(key)), outcome.name, outcome.message,
+                                        is_whole=True))
+            reads.update(graph.tables_behind([key]))
+        elif key in graph.tables and status != "skipped":
+            inputs = [table for table in graph.tables_behind(_parents(node)) if table != graph.tables[key]]
+            reads.update(inputs)
+            if status == "success":
+                lineage.writes[graph.tables[key]] = inputs
+    lineage.reads = sorted(reads - lineage.writes.keys())
+    lineage.descriptions = {table: text for key, table in graph.tables.items() if (text := (graph.nodes[key].get("description") or "").strip())}
+    return lineage
 
 
-def _dataset_of(node: dict[str, Any], manifest: dict[str, Any], namespace: str | None) -> Dataset:
-    adapter = manifest.get("metadata", {}).get("adapter_type", "dbt")
-    name = ".".join(filter(None, [node.get("database"), node.get("schema"), node.get("identifier") or node.get("alias") or node["name"]]))
-    return Dataset(namespace or adapter, name.lower() if adapter == "duckdb" else name)
+class _Graph:
+    def __init__(self, manifest: Json, naming: Naming) -> None:
+        # If a source names the table of a seed or a model, the description of the later node counts.
+        self.nodes: dict[str, Json] = manifest.get("sources", {}) | manifest.get("functions", {}) | manifest.get("nodes", {})
+        self.tables = {key: _dataset_of(node, naming) for key, node in self.nodes.items()
+                       if node.get("resource_type") in _TABLE_TYPES and node.get("config", {}).get("materialized") != "ephemeral"}
+
+    def tables_behind(self, keys: Iterable[str]) -> list[Dataset]:
+        """A node without a table, such as an ephemeral model, stands for its parents."""
+        pending = list(dict.fromkeys(keys))
+        seen = set(pending)
+        for key in pending:
+            if key not in self.tables:
+                parents = [parent for parent in _parents(self.nodes.get(key, {})) if parent not in seen]
+                seen.update(parents)
+                pending += parents
+        return list(dict.fromkeys(self.tables[key] for key in pending if key in self.tables))
+
+    def tested(self, key: str) -> list[str]:
+        """A test such as `relationships` also reads a table that it does not test. Only its arguments name a tested source."""
+        node = self.nodes[key]
+        if node.get("attached_node"):
+            return [node["attached_node"]]
+        source = re.search(r"source\('(.+?)', '(.+?)'\)", str((node.get("test_metadata") or {}).get("kwargs", {}).get("model")))
+        return [parent for parent in _parents(node) if source and parent.endswith(f".{source[1]}.{source[2]}")] or [key]
+
+
+def _parents(node: Json) -> list[str]:
+    return list(node.get("depends_on", {}).get("nodes", ()))
+
+
+def _dataset_of(node: Json, naming: Naming) -> Dataset:
+    parts = [node.get("database") or "", node.get("schema") or "", node.get("identifier") or node.get("alias") or node["name"]]
+    if naming.case == "folded":
+        parts = [part if '"' in part or f'"{part}"' in (node.get("relation_name") or "") else part.lower() for part in parts]
+    # Without a level above the schema, an adapter leaves `database` empty, or repeats the schema.
+    has_catalog = len(naming.defaults) != 1 and naming.system != "sqlite"
+    return naming.dataset(tuple(part.strip('"`') for part in parts[0 if has_catalog else 1:]))

@@ -11,16 +11,18 @@ import sys
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from tutti._data import connection
+from tutti._data import connection, datasets
 from tutti._data.dbt import arguments, fingerprints
-from tutti._data.dbt.profile import DEFAULT_TARGET, PROFILE_NAME, write_profile
-from tutti._data.dbt.project import prepare_project, variables_text
+from tutti._data.dbt.profile import DEFAULT_TARGET, PROFILE_NAME, naming_of, write_profile
+from tutti._data.dbt.project import is_inside, prepare_project, variables_text
 from tutti._data.dbt.run_results import read_json
 from tutti._data.errors import DataError
 from tutti._data.programs import exit_text, find_program, run_program
+from tutti._runtime.run_warnings import warn
 
 _MESSAGE_CHARACTERS_MAX = 1500
 _MASK = "*****"
+_ADDRESS_LINE = re.compile(r"  (host|server|port|account|path): (.+)")
 
 
 class Selection(NamedTuple):
@@ -42,6 +44,7 @@ class Dbt:
                      "DBT_SEND_ANONYMOUS_USAGE_STATS": os.environ.get("DBT_SEND_ANONYMOUS_USAGE_STATS", "false")}
         self._options = [f"--project-dir={self.project}"]
         self._last_lines: collections.deque[str] = collections.deque(maxlen=30)
+        self._address: dict[str, str] = {}
         target = settings.get("target")
         if "connection" in settings:
             if target is None:
@@ -74,6 +77,27 @@ class Dbt:
         manifest = read_json(os.path.join(self.target_path, "manifest.json"))
         return manifest and manifest | {"project_vars": self._project_vars, "step_vars": self.vars_text,
                                         "destination": fingerprints.of_destination(self._settings, self.project)}
+
+    def naming(self, manifest: Mapping[str, Any]) -> datasets.Naming:
+        if "connection" in self._settings:
+            return naming_of(connection.load(), self._settings["connection"])
+        return datasets.naming(manifest.get("metadata", {}).get("adapter_type") or "dbt", self._address)
+
+    def locate_database(self) -> None:
+        """Asks dbt where its own profile leads, because that is a template, and no artifact has the answer."""
+        lines: list[str] = []
+        self.run("debug", "--connection", "--log-format=json", "--log-level=info", "--no-quiet", echo=False, lines=lines)
+        matches = [_ADDRESS_LINE.fullmatch(str(_json_object(line).get("info", {}).get("msg"))) for line in lines]
+        found = {match[1].replace("server", "host"): match[2] for match in matches if match and match[2] != "None"}
+        # A path with a colon is in memory, or is a URL that may contain a token.
+        if ":" not in (path := found.pop("path", ":")):
+            path = os.path.normpath(os.path.join(self.project, os.path.expanduser(path)))
+            found |= {} if any(is_inside(path, directory) for directory in self.temporary_directories) else {"path": path}
+        if any(_MASK in text for text in found.values()):
+            warn("lineage_incomplete", "dbt hides the address of its database as a secret, so its tables are not linked to those of other "
+                                       "steps. Use dbt.connection, or a variable whose name does not start with DBT_ENV_SECRET")
+        else:
+            self._address = found
 
     def select(self, settings: Mapping[str, Any]) -> Selection:
         """Runs no node, and leaves `manifest.json` in the target directory."""

@@ -8,10 +8,9 @@ import tempfile
 from collections.abc import Mapping
 from typing import Any
 
-from tutti._data import connection, external_id, stop
+from tutti._data import external_id, stop
 from tutti._data.dbt import arguments, progress, run_results
-from tutti._data.dbt.lineage import checks_of, lineage_of
-from tutti._data.dbt.profile import namespace_of
+from tutti._data.dbt.lineage import lineage_of
 from tutti._data.dbt.program import Dbt
 from tutti._data.dbt.progress import Json
 from tutti._data.dbt.project import is_inside, needs_packages
@@ -37,6 +36,8 @@ def main(params: dict[str, Any]) -> None:
         earlier = progress.load(restart) if resumes else {}
         if is_inside(dbt.project, scratch) and needs_packages(dbt.project) and (code := dbt.run("deps")):
             raise dbt.failure(code)
+        if "connection" not in settings and settings["command"] != arguments.OPERATION:
+            dbt.locate_database()
         commands: list[list[str]] = [words]
         finished: list[Json] = []
         if earlier:
@@ -130,8 +131,8 @@ def _publish(dbt: Dbt, settings: Mapping[str, Any], earlier: list[Json], restart
         report.data["connection"] = settings["connection"]
     manifest = dbt.manifest() if nodes else {}
     if nodes:
-        namespace = namespace_of(connection.load()) if "connection" in settings else None
-        report.data |= lineage_of(manifest, succeeded, namespace) | {"checks": checks_of(manifest, results, namespace)}
+        report.data["checks"] = []
+        report.lineage = lineage_of(manifest, results, dbt.naming(manifest))
     report.write()
     if nodes and document:
         attach("dbt results.md", run_results.markdown_table(nodes))

@@ -35,7 +35,7 @@ class Database(abc.ABC):
     capabilities: Capabilities
     dialect: Dialect
     native: Any
-    namespace: str  # as OpenLineage names it
+    namespace: str  # identifies the server in stored cursors
     _begin_statement = "BEGIN"
 
     @abc.abstractmethod

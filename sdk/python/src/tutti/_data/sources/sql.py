@@ -46,9 +46,9 @@ class Cursor:
 def run(check: Check) -> Findings:
     assert check.connection is not None, "a push requires the connection"
     with drivers.connect(check.connection, read_only=True) as database, _cancelled_after(check.timeout, database):
-        findings = Findings(check, database.namespace, check.settings.get("dataset", ""), has_backlog=True)
         database.begin(read_only=True)
         query = Query(check.settings, database)
+        findings = Findings(check, *query.dataset(check.settings.get("dataset"))[:2], has_backlog=True)
         if check.cursor is None:
             cursor, before = _first_cursor(check, query)
         else:

@@ -60,6 +60,7 @@ def _run_query(session: Any, request: dict[str, Any], response: dict[str, Any]) 
     time.tzset()
     for number, statement in enumerate(request["statements"], 1):
         response["statement"] = number
+        response.setdefault("defaults", []).append((session.catalog.currentCatalog(), session.catalog.currentDatabase()))
         frame = session.sql(statement["text"], args={name: _argument(value) for name, value in statement["args"].items()} or None)
         # Spark runs a command immediately, but a query only when its rows are needed.
         if number < len(request["statements"]) and frame.columns:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import dataclasses
+import functools
 import json
 import os
 import pickle
@@ -9,12 +11,15 @@ import tempfile
 from collections.abc import Callable
 from typing import Any
 
-from tutti._data import results, scanner
+from tutti._data import datasets, results, scanner
 from tutti._data.binding import Bindings
 from tutti._data.errors import DataError
+from tutti._data.lineage import Lineage
 from tutti._data.programs import exit_text
 from tutti._data.report import Report
 from tutti._data.spark.job import Job
+from tutti._data.sql_lineage import Flow
+from tutti._data.table_names import Name, effect_of
 
 Json = dict[str, Any]
 
@@ -22,16 +27,20 @@ _DEFAULT_MAX_ROWS = 10_000
 _LIMIT_MAX = 2**31 - 1
 
 
-def query_request(job: Job) -> Json:
+def _statements(job: Job) -> list[scanner.Statement]:
     query = job.settings["query"]
     texts = [query] if isinstance(query, str) else query
     if not isinstance(texts, list) or not all(isinstance(text, str) for text in texts):
         raise DataError("spark.query must be a string or a list of strings")
-    bindings = Bindings(job.params, job.settings.get("params"))
-    statements = [{"text": statement.text, "args": {name: bindings[name] for name in statement.names}}
-                  for text in texts for statement in scanner.split(text, scanner.SPARK)]
+    statements = [statement for text in texts for statement in scanner.split(text, scanner.SPARK)]
     if not statements:
         raise DataError("spark.query has no statement")
+    return statements
+
+
+def query_request(job: Job) -> Json:
+    bindings = Bindings(job.params, job.settings.get("params"))
+    statements = [{"text": statement.text, "args": {name: bindings[name] for name in statement.names}} for statement in _statements(job)]
     mode = job.settings.get("result", "rows")
     rows = job.settings.get("max_rows", _DEFAULT_MAX_ROWS) if mode == "rows" else results.PREVIEW_ROWS
     return {"action": "query", "statements": statements, "limit": min(rows + 1, _LIMIT_MAX), "counts_rows": mode == "none"}
@@ -68,4 +77,22 @@ def query_report(job: Job, response: Json) -> Report:
         raise DataError("the column application_id cannot be an output, because the step has that output itself; rename it with AS")
     if mode == "none" and response["columns"]:
         report.outputs["row_count"] = report.data["row_count"] = response["row_count"]
+    report.lineage = _lineage(job, response["defaults"])
     return report
+
+
+def _lineage(job: Job, defaults: list[Name]) -> Lineage:
+    """`defaults` has the current catalog and schema of each statement."""
+    address = dict(zip(("host", "port"), job.target.addresses[0], strict=True)) if job.target.addresses else {}
+    naming = datasets.naming("spark", address | {"database": defaults[0][0]}, job.settings.get("connection", ""))
+    bindings = Bindings(job.params, job.settings.get("params"))
+    flow = Flow()
+    for statement, current in zip(_statements(job), defaults, strict=True):
+        flow.add(effect_of(statement, lambda name: bindings[name], scanner.SPARK),
+                 functools.partial(_dataset, dataclasses.replace(naming, defaults=current)))
+    return flow.lineage()
+
+
+def _dataset(naming: datasets.Naming, name: Name) -> datasets.Dataset:
+    """A format and a quoted path, such as delta.`/lake/orders`, name a directory."""
+    return datasets.at_location(name[1]) if len(name) == 2 and "/" in name[1] else naming.dataset(name)

@@ -8,7 +8,7 @@ from typing import Any
 
 import pyarrow as pa
 
-from tutti._data import connection, datasets, drivers
+from tutti._data import connection, datasets, drivers, sql_lineage
 from tutti._data.binding import Bindings
 from tutti._data.copy.databases import cell_source, duckdb_source, mysql_source, postgresql_params, postgresql_source
 from tutti._data.copy.databases.postgresql import find_table
@@ -31,7 +31,7 @@ def read(location: Location, params: dict[str, Any], limit: int | None, floor: F
         kind = database.dialect.name
         if statement := _READ_ONLY.get(kind):
             database.execute(statement)
-        query, sources = _table_query(database, kind, location.table) if location.table else _own_query(database, location, params)
+        query, sources = _table_query(database, kind, location) if location.table else _own_query(database, location, params)
         query = dataclasses.replace(query, floor=floor)
         if kind not in _READERS or (kind != "mysql" and not query.can_be_nested):
             return cell_source.read(database, query, Rows(name, location, [], lambda: iter(())), limit, is_sqlite=kind == "sqlite"), sources
@@ -49,9 +49,10 @@ def read(location: Location, params: dict[str, Any], limit: int | None, floor: F
         return Rows(name, location, columns, spool(watched(limited(numbered(parts), limit)))), sources
 
 
-def _table_query(database: Database, kind: str, table: str) -> tuple[Query, list[Dataset]]:
+def _table_query(database: Database, kind: str, location: Location) -> tuple[Query, list[Dataset]]:
+    table = location.table
     name = (find_table(database, table) if kind == "postgresql" else None) or database.quote_name(table)
-    return Query(f"SELECT * FROM {name}", table=name), [datasets.table(database, table)]
+    return Query(f"SELECT * FROM {name}", table=name), [datasets.table(database, table, location.connection)]
 
 
 def _own_query(database: Database, location: Location, params: dict[str, Any]) -> tuple[Query, list[Dataset]]:
@@ -61,7 +62,7 @@ def _own_query(database: Database, location: Location, params: dict[str, Any]) -
     elif len(statements) > 1 or not statements[0].is_read_only:
         raise DataError("copy.from.query must be one statement that only reads; run other statements in a sql step")
     bindings = Bindings(params, location.params)
-    sources, _ = datasets.of_statements(database, statements, bindings)
+    sources = sql_lineage.reads_of(database, location.connection, statements, bindings)
     statement = statements[0]
     tokens = list(statement.tokens)
     while tokens[-1].text == ";":  # An item of a list may end with one.

@@ -33,7 +33,7 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally, move
             _load(table, rows, settings, tally)
             if store and move:
                 store.apply(move)
-            report = tally.report(location.table, datasets.table(database, location.table))
+            report = tally.report(location.table, datasets.table(database, location.table, location.connection))
             report.data["connection"] = database.connection.name
             return report
 
