@@ -10,5 +10,5 @@ def file_connection(kind, directory):
 
 
 def sql_host(directory, connection, query, params=None, env=None, **settings):
-    all_params = {**(params or {}), "sql": {**DEFAULTS, "query": query, **settings}}
+    all_params = {**(params or {}), "sql": {**DEFAULTS, "connection": connection["name"], "query": query, **settings}}
     return WarmHost(directory, "tutti._data.sql:main", all_params, {"TUTTI_CONNECTION": connection}, env)

@@ -1,12 +1,16 @@
 """The datasets that data steps report for lineage."""
 
+import json
 import random
+import sqlite3
 
 import pytest
-from host_harness import Host
+from sql_harness import file_connection, sql_host
 
-from tutti._data import scanner
-from tutti._data.table_names import lineage_of
+from tutti._data import datasets, scanner
+from tutti._data.connection import Connection
+from tutti._data.sql_lineage import Flow
+from tutti._data.table_names import effect_of
 
 CASES = [
     ('select * from a, s.b x join "C d" on f(x.k, y) = 1 left join e using (k), g where z in (1, 2) order by p, q', "a|s.b|C d|e|g", ""),
@@ -33,11 +37,28 @@ CASES = [
     ("alter table if exists staged rename to mart; alter table t rename column x to y", "staged", "mart"),
     ("drop table if exists w; create table w as select * from a; insert into t select * from w; drop table w", "a", "t"),
     ("drop table if exists t; create table t as select * from a", "a", "t"),
+    ("insert into t select * from a; drop table t", "a", ""),
+    ("select * into temp w from a; select * into t from w", "a", "t"),
+    ("copy t (x) from '/in.csv'; copy a to '/out.csv'; copy (select * from b) to stdout; copy into u from @stage", "a|b", "t|u"),
+    ("refresh materialized view concurrently v; load data infile 'f' into table t", "", "v|t"),
+    ("insert overwrite table t select * from a; insert u select truncate(x, 1) from b; insert or replace into v values (1)", "a|b", "t|u|v"),
+    ("update x set n = 1 from t as x join a on x.k = a.k; update or ignore u set n = 1", "t|a", "t|u"),
+    ("create trigger g after insert on a begin insert into t select 1; end", "", ""),
+    ("create table temp as select * from a", "a", "temp"),
 ]
 
 
+def lineage_of(query, dialect=scanner.POSTGRESQL, naming=None):
+    naming = naming or datasets.Naming("", "db", "folded", (), "", "dwh")
+    flow = Flow()
+    for statement in scanner.split(query, dialect):
+        flow.add(effect_of(statement, lambda _: "s.bound", dialect, keeps_case=naming.case == "exact"), naming.dataset)
+    return flow.lineage()
+
+
 def names(query, dialect=scanner.POSTGRESQL):
-    return ["|".join(map(".".join, found)) for found in lineage_of(scanner.split(query, dialect), lambda _: "s.bound", dialect)]
+    lineage = lineage_of(query, dialect)
+    return ["|".join(dataset.name for dataset in found) for found in (lineage.reads, lineage.writes)]
 
 
 @pytest.mark.parametrize(("query", "reads", "writes"), CASES)
@@ -53,19 +74,87 @@ def test_no_sequence_of_tokens_fails_the_step():
     dice = random.Random(1)
     tokens = [token.text for query, *_ in CASES for statement in scanner.split(query, scanner.POSTGRESQL) for token in statement.tokens]
     for _ in range(2000):
-        assert len(names(dice.choice(["select ", "alter ", "rename ", "drop "]) + " ".join(dice.choices(tokens, k=dice.randrange(12))))) == 2
+        assert len(names(dice.choice(["select ", "alter ", "rename ", "drop ", "", ""]) + " ".join(dice.choices(tokens, k=dice.randrange(12))))) == 2
 
 
-@pytest.mark.parametrize("kind", ["postgresql", "duckdb", "sqlite"])
-def test_sql_and_copy_give_a_table_the_same_name(kind, request, tmp_path):
-    connection = {"name": "db", "kind": kind, "url": f"{kind}:///{tmp_path}/shop.db", "options": {}}
-    if kind == "postgresql":
-        connection = request.getfixturevalue("postgres").connection()
-    sql = {"query": "create table Lineage_A as select 1 as n", "result": "none", "max_rows": 1, "transaction": True}
-    created = Host(tmp_path, "tutti._data.sql:main", {"sql": sql}, {"TUTTI_CONNECTION": connection}).run()
-    copy = {"from": {"connection": "db", "query": "select * from lineage_a"}, "to": {"connection": "db", "table": "lineage_b"}, "mode": "replace"}
-    connections = {"TUTTI_CONNECTION_FROM": connection, "TUTTI_CONNECTION_TO": connection}
-    copied = Host(tmp_path, "tutti._data.copy.step:main", {"copy": copy}, connections).run()
-    prefix = {"postgresql": f"{connection['url'].rpartition('/')[2]}.public.", "duckdb": "shop.main.", "sqlite": ""}[kind]
-    assert created.data["writes"] == copied.data["reads"], copied.log
-    assert [dataset["name"] for dataset in copied.data["reads"] + copied.data["writes"]] == [f"{prefix}lineage_a", f"{prefix}lineage_b"]
+def test_a_table_that_is_only_defined_is_not_announced():
+    lineage = lineage_of("create table a (n int, m int generated always as (n)); create table if not exists b (n int); insert into b values (1)")
+    assert [dataset.table for dataset in lineage.writes] == ["", "dwh/b"]
+
+
+@pytest.mark.parametrize("seed", range(30))
+def test_the_inputs_of_a_table_are_where_its_rows_came_from(seed):
+    """Each row has the name of its origin. The script reuses the names of its work tables."""
+    dice, origins, work, script = random.Random(seed), list("abcdef"), set(), []
+    for number in range(12):
+        select = " union ".join(f"select * from {name}" for name in dice.sample(origins + sorted(work) * 2, 2))
+        if (name := dice.choice("xyz")) in work:
+            script.append(dice.choice([f"drop table {name}", f"create table out{number} as {select}; drop table {name}"]))
+        else:
+            script.append(f"create {dice.choice(['temp', ''])} table new as {select}; alter table new rename to {name}")
+        work ^= {name}
+    text = ";".join(script + [f"drop table {name}" for name in sorted(work)])
+    link = sqlite3.connect(":memory:")
+    link.executescript("".join(f"create table {name} as select '{name}' as origin;" for name in origins) + text)
+    tables = [name for (name,) in link.execute("select name from sqlite_master") if name not in origins]
+    assert {table.name: {parent.name for parent in inputs} for table, inputs in lineage_of(text, scanner.SQLITE).writes.items()} == {
+        name: {origin for (origin,) in link.execute(f"select * from {name}")} for name in tables}
+
+
+@pytest.mark.parametrize(("url", "written", "expected"), [
+    ("postgresql+psycopg://ana@DB,standby/shop", 'Raw."Orders"', "postgres://db:5432 shop.raw.Orders dwh/raw.Orders"),
+    ("trino://ana@h/hive/sales", "Orders", "trino://h:8080 hive.sales.orders dwh/sales.orders"),
+    ("trino://ana@h/hive/sales", "lake.sales.orders", "trino://h:8080 lake.sales.orders dwh/lake.sales.orders"),
+    ("snowflake://ana@Org-Acct/SHOP", '"RAW".orders', "snowflake://org-acct shop.raw.orders dwh/raw.orders"),
+    ("bigquery://my-project/sales", "`my-project.raw.Orders`", "bigquery my-project.raw.Orders dwh/raw.Orders"),
+    ("bigquery://my-project/sales", "my-project.raw.Orders", "bigquery my-project.raw.Orders dwh/raw.Orders"),
+    ("databricks://token@h:443?catalog=shop&schema=raw", "orders", "databricks://h shop.raw.orders dwh/raw.orders"),
+    ("mssql+pyodbc://ana@h/Shop", "shop..[Orders]", "mssql://h:1433 shop.dbo.orders dwh/dbo.orders"),
+    ("clickhousedb://h:8123/shop", "Orders", "clickhouse://h shop.Orders dwh/Orders"),
+    ("mariadb://ana@h/shop", "other.orders", "mysql://h:3306 other.orders dwh/other.orders"),
+])
+def test_the_name_of_a_table(url, written, expected):
+    kind = url.partition(":")[0]
+    naming = datasets.naming_of(Connection("shared/test", kind, url), "dwh")
+    (table,) = lineage_of(f"insert into {written} values (1)", scanner.dialect_of_backend(kind.partition("+")[0]), naming).writes
+    assert " ".join(table) == expected
+
+
+def run_sql(directory, connection, query, **settings):
+    outcome = sql_host(directory, connection, query, **settings).run()
+    assert outcome.code == 0, outcome.log
+    return outcome
+
+
+@pytest.mark.parametrize(("kind", "prefix"), [("postgres", "{}.public."), ("mariadb", "{}."), ("duckdb", "shop.main."), ("sqlite", "")])
+def test_sql_and_copy_give_a_table_the_same_name(kind, prefix, request, tmp_path, copy):
+    connection = request.getfixturevalue(kind).connection() if "{}" in prefix else file_connection(kind, tmp_path)
+    (created,) = run_sql(tmp_path, connection, "create table Lineage_A as select 1 as n").data["writes"]
+    assert created.pop("inputs") == []
+    for source in ({"query": "select * from Lineage_A"}, {"table": "Lineage_A"}):
+        copied = copy({"connection": connection, **source}, {"connection": connection, "table": "lineage_b"}, mode="replace")
+        assert copied["reads"] == [created]
+    assert [(table["name"], table["inputs"]) for table in copied["writes"]] == [(prefix.format(connection["url"].split("/")[-1]) + "lineage_b", [1])]
+
+
+def test_names_follow_the_search_path_of_their_statement(postgres, tmp_path):
+    script = """create schema one; create schema two; create table two.found as select 1 as n; create table t as select 1 as n;
+                set search_path = one, two; create table t as select * from found"""
+    writes = run_sql(tmp_path, postgres.connection(), script).data["writes"]
+    assert [(table["name"].partition(".")[2], table["inputs"]) for table in writes] == [("two.found", []), ("public.t", []), ("one.t", [0])]
+
+
+def test_a_check_belongs_to_the_table_that_it_reads(tmp_path):
+    script = "create table a as select 1 as n; create table b as select :n as n; select * from b where n < 0"
+    (check,) = run_sql(tmp_path, file_connection("sqlite", tmp_path), script, params={"n": 1}, expect="no_rows").data["checks"]
+    assert ([table["table"] for table in check["datasets"]], "whole" in check) == (["local/b"], False)
+
+
+@pytest.mark.parametrize("count", [2, 80])
+def test_a_retry_after_the_commit_reports_the_tables_or_warns(tmp_path, count):
+    arguments = tmp_path, file_connection("sqlite", tmp_path), [f"create table t{number} as select 1" for number in range(count)]
+    first = run_sql(*arguments)
+    assert json.loads(first.external_id)["committed"]
+    second = run_sql(*arguments, env={"TUTTI_EXTERNAL_ID": first.external_id})
+    assert [table["table"] for table in second.data["writes"]] == (["local/t0", "local/t1"] if count == 2 else [])
+    assert ("tutti_warnings" in second.outputs) == (count == 80)

@@ -45,7 +45,7 @@ def test_the_example_runs_from_a_bundle(node, project):
     data = node.get(f"{step}/attempts/1")["artifacts"]["tutti_data"]
     assert [dataset["name"].rpartition(".")[2] for dataset in data["reads"] + data["writes"]] == ["orders", "revenue"]
     assert [(check["name"], check["status"], check["datasets"]) for check in data["checks"]] == [
-        ("unique_revenue_region", "passed", data["writes"][1:])]
+        ("unique_revenue_region", "passed", [{"namespace": "duckdb", "name": data["writes"][1]["name"]}])]
     assert {file["name"] for file in node.get(f"{step}/files")["files"]} == {"dbt results.md", "run_results.json"}
 
 
@@ -91,7 +91,7 @@ def test_a_repository_is_cloned_and_gets_its_packages(project, tmp_path):
     program.chmod(0o755)
     outcome = dbt_host(tmp_path, project=".", git_repo=str(project), git_commit=git("rev-parse", "HEAD~"), program=str(program)).run()
     assert outcome.message == "dbt exited with code 2: Encountered an error: Compilation Error in model a"
-    assert list(map(json.loads, (tmp_path / "calls").read_text().splitlines())) == [["deps", "old", True], ["build", "old", True]]
+    assert list(map(json.loads, (tmp_path / "calls").read_text().splitlines())) == [[word, "old", True] for word in ("deps", "debug", "build")]
 
 
 @pytest.mark.parametrize(("settings", "message"), [
@@ -100,7 +100,7 @@ def test_a_repository_is_cloned_and_gets_its_packages(project, tmp_path):
     ({"select": "a --profiles-dir /x"}, "dbt.select must be one or more selectors"),
     ({"select": " "}, "dbt.select must be one or more selectors"),
     ({"command": "test", "full_refresh": True}, "does not apply to the command test"),
-    ({"connection": {"name": "db", "kind": "sqlite", "url": "sqlite://", "options": {}}}, "only for PostgreSQL and DuckDB"),
+    ({"connection": {"name": "db", "kind": "sqlite", "url": "sqlite://", "options": {}}}, "generates no profile for sqlite"),
 ])
 def test_invalid_settings_fail_without_a_retry(project, settings, message):
     outcome = dbt_host(project.parent, **settings).run()
@@ -136,7 +136,7 @@ def test_the_results_decide_the_counts_and_the_failure(tmp_path, project):
     statuses = {"operation.p.hook": "success", "exposure.p.board": "no-op", "model.p.a": "success", "model.p.events": "partial success"}
     document = json.dumps({"results": [{"unique_id": name, "status": status} for name, status in statuses.items()]})
     program = tmp_path / "exits-with-0"
-    program.write_text(f"#!/bin/sh\nmkdir $DBT_TARGET_PATH && echo '{document}' > $DBT_TARGET_PATH/run_results.json\n")
+    program.write_text(f"#!/bin/sh\nmkdir -p $DBT_TARGET_PATH && echo '{document}' > $DBT_TARGET_PATH/run_results.json\n")
     program.chmod(0o755)
     outcome = dbt_host(tmp_path, program=str(program)).run()
     assert outcome.outputs == {"passed": 1, "failed": 1, "skipped": 0, "failed_nodes": ["events"]}

@@ -83,12 +83,10 @@ std::vector<param_spec> entries() {
      .help = "Whether to rebuild incremental models"},
     {.name = "threads", .type = param_type::integer, .help = "How many nodes run at once"},
     {.name = "connection",
-     .help = "A PostgreSQL or DuckDB [connection](../guide/connections.md), from which the step "
-             "generates a profile",
+     .help = "A [connection](../guide/connections.md), from which the step generates a profile",
      .is_connection = true},
     {.name = "schema",
-     .help = "The target schema of the generated profile. Default: `public` for PostgreSQL, `main` "
-             "for DuckDB"},
+     .help = "The target schema of the generated profile. Default: that of the connection"},
     {.name = "profiles_dir",
      .help = "In place of `connection`: the directory with `profiles.yml`, relative to the project",
      .in_form = false},

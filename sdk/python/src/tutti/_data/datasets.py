@@ -60,9 +60,10 @@ class Naming:
     namespace: str
     case: Case
     defaults: Name
-    home: str  # the database or catalog of the connection
+    home: str  # the database or catalog in which a session starts
     connection: str  # as the step names it, which an environment may lead elsewhere
     resolved: Mapping[Name, Name] = dataclasses.field(default_factory=dict)  # names that `defaults` would complete wrongly
+    is_from_session: bool = False
 
     def dataset(self, name: Name) -> Dataset:
         name = self.resolved.get(name, name)
@@ -84,8 +85,8 @@ class Naming:
         with database.translated_errors():
             defaults = tuple(part or default for part, default in zip(database.one_row(query), self.defaults, strict=True))
             ignores_case = self.system == "mysql" and database.one_row("SELECT @@lower_case_table_names")[0]
-            return dataclasses.replace(self, defaults=defaults, home=self.home or defaults[0], case="ignored" if ignores_case else self.case,
-                                       resolved=_resolved(self.system, database, names))
+            return dataclasses.replace(self, defaults=defaults, home=self.home if self.is_from_session else defaults[0], is_from_session=True,
+                                       case="ignored" if ignores_case else self.case, resolved=_resolved(self.system, database, names))
 
 
 def naming(kind: str, settings: Mapping[str, Any], connection: str = "") -> Naming:

@@ -106,6 +106,8 @@ class Recorder:
         self._flow = Flow()
 
     def before(self, statement: Statement) -> None:
+        if statement.keyword == "use" and not self._naming.is_from_session:
+            self._naming = self._naming.in_session(self._database, ())
         if statement.keyword == "use" or (statement.keyword in ("set", "reset") and not _SCOPE_SETTINGS.isdisjoint(statement.words[1:3])):
             self.flow()
         self._pending.append(effect_of(statement, lambda name: self._bindings[name], self._database.dialect, keeps_case=self._naming.case == "exact"))

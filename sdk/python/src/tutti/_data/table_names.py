@@ -21,6 +21,7 @@ _SUBQUERY_STARTS = frozenset({"select", "with", "values", "from", "pivot", "unpi
 _EXPLICIT_RECURSION = frozenset({"postgresql", "duckdb", "mysql", "spark"})
 _DATA_KEYWORDS = frozenset({"select", "with", "from", "insert", "replace", "update", "delete", "merge", "create", "truncate"})
 _OTHER_KEYWORDS = frozenset({"drop", "alter", "rename", "refresh", "load", "copy"})
+_BLOCK_KEYWORDS = frozenset({"begin", "declare", "if"})
 _ROUTINES = frozenset({"procedure", "proc", "function", "trigger", "rule", "policy", "event", "task", "macro", "package", "publication", "stream"})
 # Between a verb and its table.
 _WRITE_OPTIONS = frozenset({"or", "replace", "ignore", "abort", "fail", "rollback", "low_priority", "high_priority", "delayed", "quick", "overwrite"})
@@ -66,9 +67,8 @@ def tables_of(statements: Sequence[Statement], resolve: Callable[[str], object],
 def effect_of(statement: Statement, resolve: Callable[[str], object], dialect: Dialect, *, keeps_case: bool = False) -> Effect:
     """Unquoted names are in lower case, unless `keeps_case` is set."""
     keyword, words = statement.keyword, statement.words
-    is_block = keyword in ("begin", "declare", "if")
     is_routine = keyword == "create" and next((word for word in words if word in _ROUTINES | {"table", "view"}), "") in _ROUTINES
-    if is_routine or not (is_block or keyword in _DATA_KEYWORDS or keyword in _OTHER_KEYWORDS):
+    if is_routine or keyword not in _DATA_KEYWORDS | _OTHER_KEYWORDS | _BLOCK_KEYWORDS:
         return Effect()
     reader = _Reader(statement, resolve, dialect, keeps_case=keeps_case)
     if keyword == "drop":
@@ -180,8 +180,8 @@ class _Reader:
             # A later word introduces the table, or there is none.
             if self._word(index) in ("into", "from") or (keyword == "insert" and self._word(index) in ("all", "first", "directory", "local")):
                 return
-        elif keyword == "select" and self._word(index) in ("outfile", "dumpfile"):
-            return
+        elif self._word(index) in ("outfile", "dumpfile") or (keyword in _BLOCK_KEYWORDS and self._word(index - 2) not in ("insert", "merge")):
+            return  # In a block, SELECT INTO sets a variable.
         elif keyword == "select" and self._word(index) in _TEMPORARY and self._word(index + 1) not in ("from", "."):
             self.selects_into_temporary = True
             index += 1

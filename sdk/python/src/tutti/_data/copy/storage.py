@@ -14,7 +14,7 @@ from typing import Any, Protocol
 from tutti._data import connection, database_file, s3, stop
 from tutti._data.connection import Connection
 from tutti._data.copy.settings import Location
-from tutti._data.datasets import Dataset
+from tutti._data.datasets import Dataset, at_location
 from tutti._data.errors import DataError
 
 _PART_BYTES = 16 << 20
@@ -71,7 +71,7 @@ class LocalStore:
         database_file.check_persistent(os.path.realpath(path), f"copy.{self._location.side}.path")
         if self._location.side == "to":
             database_file.check_outlives_pod(path, "copy.to.path")
-        return path, Dataset("file", os.path.realpath(path) if os.path.isabs(path) else path)
+        return path, at_location(path)
 
     def walk(self, directory: str, depth: int, prefix: str = "", above: Sequence[str] = ()) -> Iterator[str]:
         if not os.path.isdir(found := os.path.join(self._root, directory)):
@@ -163,7 +163,7 @@ class S3Store:
 
     def describe(self, path: str) -> tuple[str, Dataset]:
         bucket, prefix = s3.locate_directory(self._connection, path)
-        return f"s3://{bucket}/{prefix}".rstrip("/"), Dataset(f"s3://{bucket}", prefix.rstrip("/") or "/")
+        return f"s3://{bucket}/{prefix}".rstrip("/"), at_location(f"s3://{bucket}/{prefix}")
 
     def walk(self, directory: str, depth: int, prefix: str = "") -> Iterator[str]:
         bucket, root = s3.locate_directory(self._connection, directory)
@@ -187,7 +187,7 @@ class S3File:
         self._condition: dict[str, str] = {}
         self.was_rejected = False
         self.name = f"s3://{bucket}/{key}"
-        self.dataset = Dataset(f"s3://{bucket}", key)
+        self.dataset = at_location(f"s3://{bucket}/{key}")
 
     def fetch(self, prefix_bytes: int | None = None) -> str | None:
         """With `prefix_bytes`, a long text file is cut after a line. A later `publish` fails if the object has changed since."""

@@ -15,7 +15,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from tutti._data import s3
+from tutti._data import datasets, s3
 from tutti._data.errors import DataError
 from tutti._data.sources import time_window
 from tutti._data.sources.check import Check, Findings, digest
@@ -39,6 +39,7 @@ def run(check: Check) -> Findings:
         findings = Findings(check, "file", root, has_backlog=True)
         report_new_files(check, list_directory(root, selection), findings, max(0, check.start_ms() - _TICK_MS),
                          now_ms - check.settings.get("settle_ms", _DEFAULT_SETTLE_MS))
+        findings.dataset["name"] = datasets.at_location(root).name  # The cursor has the path as it is written, with its links.
     else:
         bucket, prefix = s3.locate_directory(check.connection_of_kind("s3"), check.settings.get("path", ""))
         findings = Findings(check, f"s3://{bucket}", prefix.rstrip("/") or "/", has_backlog=True)

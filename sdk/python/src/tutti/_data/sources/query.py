@@ -9,7 +9,7 @@ import urllib.parse
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
-from tutti._data import binding, scanner
+from tutti._data import binding, datasets, scanner, sql_lineage
 from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
 from tutti._data.results import to_text
@@ -58,6 +58,14 @@ class Query:
         self._pages = [limit for limit in limits if limit.is_page]
         self._selections = [limit for limit in limits if limit.cuts_rows and not limit.is_page]
         self.page_size = next((int(page.size.text) for page in self._pages if page.is_outermost and page.order == str(self.column).lower()), None)
+
+    def dataset(self) -> datasets.Dataset:
+        """The table that the source watches. It has no name if the query reads several, and the setting `dataset` chooses none."""
+        if name := self._settings.get("dataset"):
+            parts = tuple(name.split("."))
+            return datasets.naming_in(self._database, "").in_session(self._database, [parts]).dataset(parts)
+        tables = sql_lineage.reads_of(self._database, "", [self._statement], binding.Bindings({"cursor": ""}))
+        return tables[0] if len(tables) == 1 else datasets.Dataset("", "")
 
     def rows(self, value: Any, size: int = _NO_LIMIT, *, looks_back: bool = True) -> Iterator[Row]:
         """`size` replaces `page_size`."""

@@ -48,7 +48,8 @@ def run(check: Check) -> Findings:
     with drivers.connect(check.connection, read_only=True) as database, _cancelled_after(check.timeout, database):
         database.begin(read_only=True)
         query = Query(check.settings, database)
-        findings = Findings(check, *query.dataset(check.settings.get("dataset"))[:2], has_backlog=True)
+        dataset = query.dataset()
+        findings = Findings(check, dataset.namespace, dataset.name, has_backlog=True)
         if check.cursor is None:
             cursor, before = _first_cursor(check, query)
         else:
