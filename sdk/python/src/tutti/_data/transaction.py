@@ -143,7 +143,7 @@ def _commit(database: Database, progress: Progress, report: Report, *, read_only
     transaction_id = database.transaction_id(read_only=read_only)
     if transaction_id is None:
         return database.commit()
-    pending = progress | {"transaction": transaction_id, "outputs": report.outputs, "tables": {}}
+    pending: Progress = progress | {"transaction": transaction_id, "outputs": report.outputs, "tables": {}}
     for dataset in report.lineage.writes if report.lineage else ():
         pending["tables"].setdefault(dataset.namespace, {})[dataset.name] = dataset.table
     for name in ("tables", "outputs"):
