@@ -204,12 +204,13 @@ timeTrigger:
 signalTrigger:
   type: object
   properties:
-    definitions: {additionalProperties: {properties: {match_params: {}, join_keys: {}, within: {}}}}
+    definitions: {additionalProperties: {properties: {match_params: {}, join_keys: {}, within: {}, window: {}, whole: {}}}}
     params: *params
     condition: {}
     dedup_expr: {}
     key_params: {}
 signals: {type: object, additionalProperties: {type: [object, "null"]}}
+inputs: {type: object, additionalProperties: {anyOf: [{type: [object, "null"]}, {enum: [all]}]}}
 signalDependency:
   type: object
   properties:

@@ -262,13 +262,13 @@ constexpr shaped_key all_shaped_keys[] = {
    .example = R"([{type: CRON, cron: "30 6 * * *"}])",
    .schema = "{type: array, items: {$ref: '#/definitions/timeTrigger'}}"},
   {.name = "start_on",
-   .fits = is_signal_map,
+   .fits = is_start_on,
    .short_for = "signal_triggers",
    .read = read_start_on,
    .help = "Signals that start a run, joined by the params that they set",
    .example = "{db/orders: {day: $RUN_DATE}}",
-   .schema = "{anyOf: [{$ref: '#/definitions/signals'}, {type: array, items: {$ref: "
-             "'#/definitions/signals'}}]}"},
+   .schema = "{anyOf: [{$ref: '#/definitions/inputs'}, {type: array, items: {$ref: "
+             "'#/definitions/inputs'}}]}"},
   {.name = "signal_triggers",
    .fits = is_list_of_maps,
    .help = "Signal triggers in the JSON form",

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/model/calendars/business_calendar.hpp"
 #include "runtime/model/param.hpp"
 
 #include <cstdint>
@@ -105,12 +106,37 @@ struct signal_output_definition {
   }
 };
 
+/// How a window differs from the complete period of its key. Stored. Protocol 6.
+struct window_options {
+  /// In periods of the key, both inclusive; absent = 0.
+  std::optional<std::int64_t> from{};
+  std::optional<std::int64_t> to{};
+  /// Instead of `from`: the `week`, `month`, `quarter` or `year` that has `to`.
+  std::optional<std::string> from_start_of{};
+  std::optional<bool> gaps{};
+  std::optional<bool> so_far{};
+  std::optional<std::string> since{}; ///< the first date of the series
+  std::optional<std::vector<std::string>> bounds{}; ///< params for the first and the last day
+
+  bool operator==(const window_options&) const = default;
+
+  template <class Self = window_options>
+  static constexpr auto fields() {
+    return field_list(field(1, "from", &Self::from), field(2, "to", &Self::to),
+                      field(3, "from_start_of", &Self::from_start_of),
+                      field(4, "gaps", &Self::gaps), field(5, "so_far", &Self::so_far),
+                      field(6, "since", &Self::since), field(7, "bounds", &Self::bounds));
+  }
+};
+
 /// What a trigger wants of one signal.
 struct signal_trigger_entry {
   std::optional<ordered_map<signal_match_param>> match_params;
   std::optional<std::vector<std::string>> join_keys;
-  /// Of a rollup: one of the `join_keys`, with the `day`, `week` or `month` that stands for it.
+  /// Of a window: one of the `join_keys`, with the period of its key, such as `month`.
   std::optional<ordered_map<std::string>> within{};
+  std::optional<window_options> window{};
+  std::optional<bool> whole{}; ///< each key reads all of it, so it has no `join_keys`. Protocol 6
 
   bool operator==(const signal_trigger_entry&) const = default;
 
@@ -118,7 +144,8 @@ struct signal_trigger_entry {
   static constexpr auto fields() {
     return field_list(field(1, "match_params", &self::match_params, emit::not_empty),
                       field(2, "join_keys", &self::join_keys, emit::not_empty),
-                      field(650, "within", &self::within, emit::not_empty));
+                      field(650, "within", &self::within, emit::not_empty),
+                      field(975, "window", &self::window), field(976, "whole", &self::whole));
   }
 };
 
@@ -130,6 +157,8 @@ struct signal_trigger {
   std::optional<std::string> dedup_expr;
   /// Marks a trigger of `start_on`: the workflow params that get the values of the `join_keys`.
   std::optional<std::vector<std::string>> key_params{};
+  /// That of the workflow, if the trigger has a window. Protocol 6.
+  std::optional<business_calendar> calendar{};
 
   using own_json = void;
 
@@ -141,7 +170,8 @@ struct signal_trigger {
                       field(2, "params", &self::params, emit::not_empty),
                       field(3, "condition", &self::condition, emit::not_empty),
                       field(4, "dedup_expr", &self::dedup_expr, emit::not_empty),
-                      field(330, "key_params", &self::key_params));
+                      field(330, "key_params", &self::key_params),
+                      field(977, "calendar", &self::calendar, emit::stored_only));
   }
 };
 

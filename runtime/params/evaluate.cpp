@@ -8,6 +8,7 @@
 #include "runtime/params/environment_values.hpp"
 #include "runtime/params/limits.hpp"
 #include "runtime/params/pass_down.hpp"
+#include "runtime/params/window_bounds.hpp"
 
 namespace tutti::params {
 
@@ -262,12 +263,13 @@ result<param_map> enriched_step_params(const param_map* definition,
 
 result<param_map> evaluate_workflow_params(const workflow_inputs& in, std::int64_t now) {
   auto out = merge_workflow_params(in);
-  if (!out || out->empty())
+  if (!out || (out->empty() && !in.instance.signal_triggers))
     return out;
   auto instance = in.instance;
   if (instance.run_ts == 0)
     instance.run_ts = now;
   surroundings around{&instance, nullptr, nullptr, nullptr, in.host, or_basic(in.evaluator), now};
+  TUTTI_TRY(set_window_bounds(*out, in, around));
   auto good = evaluation{*out, around}.evaluate_all();
   if (good)
     good = check_size(*out, "workflow", in.instance.workflow_id, in.size_max);

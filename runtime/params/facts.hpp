@@ -4,6 +4,7 @@
 #include "runtime/model/calendars/business_calendar.hpp"
 #include "runtime/model/definition.hpp"
 #include "runtime/model/instance.hpp"
+#include "runtime/model/signal_definition.hpp"
 #include "runtime/model/signals/run_interval.hpp"
 
 #include <cstdint>
@@ -38,6 +39,7 @@ struct instance_facts {
   const model::run_interval* interval = nullptr; ///< takes precedence; may be null
   const model::environment_values* environment = nullptr; ///< null in production
   const model::business_calendar* calendar = nullptr;
+  const std::vector<model::signal_trigger>* signal_triggers = nullptr; ///< may be null
 };
 
 /// Every step has this BOOLEAN: whether its conditions allowed it to run (spec 02 §7.7).

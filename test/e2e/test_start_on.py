@@ -120,7 +120,7 @@ def test_json_has_the_same_key_and_the_stored_form_survives_yaml(node):
 
 
 @pytest.mark.parametrize(("start_on", "message"), [
-    ("{a: {day: $day}, b: {}}", "signal [b] cannot be joined, because it lacks $day"),
+    ("{a: {day: {from: $day, to: $day-6}}}", "from is after to"),
     ("{a: {x: $x, y: $y}, b: {x: $x, z: $z}}", "signal [b] cannot be joined"),
     ("{a: {file: in/$file}}", "must be the whole value"), ('{a: {day: {">": $day}}}', "cannot be compared"),
     ("{a: {day: {'!=': 1}}}", "expected one of the operators"), ("{a: {day: [1]}}", "expected a string"),

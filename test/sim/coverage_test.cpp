@@ -126,6 +126,7 @@ constexpr const char* required_cases[] = {
   "renames: forwarded calls",
   "templates: newer revisions",
   "typed-params: retained files",
+  "windows: absent days",
   "uses: computed names",
   "warnings: restarted runs",
   "while-skips: stalled loops",

@@ -27,6 +27,7 @@ const std::map<std::string_view, std::string_view> expected_violations{
   {"forgotten-repairs", "is not stale"},
   {"hidden-failures", "breaks its rule"},
   {"forgotten-rejections", "past a missing approval"},
+  {"short-windows", "has not read"},
   {"partial-rollups", "without all parts"},
   {"no-preconditions", "differs from its plan"},
   {"unguarded-pushes", "differs from its plan"},

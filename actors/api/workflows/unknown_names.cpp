@@ -2,6 +2,7 @@
 
 #include "config/options/nearest.hpp"
 #include "runtime/model/hooks/conditions.hpp"
+#include "runtime/model/signals/input_mapping.hpp"
 #include "runtime/model/step_types/settings.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/interpolate.hpp"
@@ -33,6 +34,8 @@ public:
         waits_for_signals_ = true;
         add_all(trigger.params.value_or(model::param_map{}));
         for (const auto& name : trigger.key_params.value_or(std::vector<std::string>{}))
+          add(name);
+        for (const auto& name : model::bound_params_of(trigger))
           add(name);
       }
   }

@@ -20,7 +20,8 @@ namespace {
 constexpr std::array<std::string_view, 5> declaration_keys{"name", "timezone", "partitions",
                                                            "freshness", "calendar"};
 constexpr std::array declared_periods{model::period_unit::hour, model::period_unit::day,
-                                      model::period_unit::week, model::period_unit::month};
+                                      model::period_unit::week, model::period_unit::month,
+                                      model::period_unit::quarter};
 constexpr std::size_t declared_dimensions_max = 8;
 constexpr std::size_t declared_value_bytes_max = 200;
 

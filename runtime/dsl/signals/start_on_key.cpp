@@ -5,6 +5,8 @@
 
 #include <boost/json/value.hpp>
 
+#include <algorithm>
+
 namespace tutti::dsl {
 
 namespace {
@@ -17,6 +19,12 @@ boost::json::value start_on_json(const node& value) {
     for (const auto& item : value.entries)
       fields[item.key.text] = start_on_json(item.value);
     return fields;
+  }
+  if (value.kind == node_kind::list) {
+    boost::json::array items;
+    for (const auto& item : value.items)
+      items.push_back(start_on_json(item));
+    return items;
   }
   if (value.kind != node_kind::scalar)
     return {};
@@ -35,6 +43,17 @@ void reject_expression_keys(const node& signals, const path& where, report& out)
 }
 
 } // namespace
+
+bool is_start_on(const node& value) {
+  const auto is_input = [](const entry& item) {
+    return item.value.kind == node_kind::map || item.value.kind == node_kind::null
+           || item.value.text == "all";
+  };
+  const auto triggers = one_or_many(value);
+  return !triggers.empty() && std::ranges::all_of(triggers, [&](const node& inputs) {
+    return !inputs.entries.empty() && std::ranges::all_of(inputs.entries, is_input);
+  });
+}
 
 boost::json::value read_start_on(const node& value, const path& where, const form_context& ctx) {
   boost::json::array triggers;

@@ -102,6 +102,13 @@ signalMap:
     type: [object, "null"]
     additionalProperties: {propertyNames: {enum: ["=", ">", ">=", "<", "<="]}}
 signals: {anyOf: [{$ref: signalMap}, {type: array, items: {$ref: signalMap}}]}
+inputMap:
+  type: object
+  additionalProperties:
+    type: [object, "null", string]
+    pattern: "^all$"
+    additionalProperties: {propertyNames: {enum: ["=", ">", ">=", "<", "<=", within, from, to, gaps, so_far, since, bounds]}}
+start_on: {anyOf: [{$ref: inputMap}, {type: array, items: {$ref: inputMap}}]}
 signal_triggers:
   type: array
   items:
@@ -113,6 +120,9 @@ signal_triggers:
             match_params: {type: object, additionalProperties: {properties: {value: {}, operator: *text}}}
             join_keys: *texts
             within: {type: object, additionalProperties: *text}
+            window:
+              properties: {from: {type: integer}, to: {type: integer}, from_start_of: *text, gaps: {type: boolean}, so_far: {type: boolean}, since: *text, bounds: *texts}
+            whole: {type: boolean}
       params: {$ref: longParams}
       condition: *text
       dedup_expr: *text

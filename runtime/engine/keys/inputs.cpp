@@ -1,5 +1,6 @@
 #include "runtime/engine/keys/inputs.hpp"
 
+#include "runtime/model/signals/input_mapping.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 #include "runtime/model/signals/windows.hpp"
 #include "runtime/model/stored.hpp"
@@ -33,17 +34,17 @@ std::optional<run_input> start_on_input(const model::signal_trigger& trigger,
   run_input input{.signal = signal,
                   .conditions = entry.match_params.value_or(signal_conditions{}),
                   .is_trigger = true};
-  for (std::size_t i = 0; i < entry.join_keys->size(); ++i) {
-    const auto& param = (*entry.join_keys)[i];
+  const model::input_mapping mapping{trigger, entry};
+  for (std::size_t i = 0; i < mapping.params().size(); ++i) {
+    const auto& param = mapping.params()[i];
     auto value = key_value_of_run(spec, trigger.key_params->at(i), day);
     if (!value)
       return std::nullopt;
-    const auto unit = model::window_of_param(entry, param);
-    if (!unit) {
+    if (param != mapping.window_param()) {
       input.params.set(param, std::move(*value));
       continue;
     }
-    const auto window = model::parse_window(*unit, model::key_text(*value));
+    const auto window = mapping.days_of(model::key_text(*value));
     if (!window)
       return std::nullopt;
     input.window_param = param;
@@ -60,7 +61,7 @@ std::vector<run_input> trigger_inputs(const model::workflow& definition, const r
   std::vector<run_input> inputs;
   if (definition.signal_triggers)
     for (const auto& trigger : *definition.signal_triggers) {
-      if (!trigger.key_params || trigger.key_params->empty())
+      if (!model::has_keys(trigger))
         continue;
       for (const auto& entry : *trigger.definitions)
         if (!spec.signals || spec.signals->by_name.contains(entry.first))
@@ -92,7 +93,8 @@ std::vector<run_input> awaited_inputs(const model::signal_dependencies& dependen
       else
         input.conditions.set(name, condition);
     }
-    if (!input.params.empty())
+    // A comparison alone waits for a watermark, which later events do not change.
+    if (!input.params.empty() || input.conditions.empty())
       inputs.push_back(std::move(input));
   }
   return inputs;

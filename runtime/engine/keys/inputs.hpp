@@ -14,7 +14,7 @@ namespace tutti::engine {
 std::vector<run_input> trigger_inputs(const model::workflow& definition, const run_spec& spec,
                                       std::int64_t day);
 
-/// The dependencies of a step that name a partition.
+/// The dependencies of a step that name a partition, or the whole signal.
 std::vector<run_input> awaited_inputs(const model::signal_dependencies& dependencies,
                                       time_ms read_time);
 

@@ -240,13 +240,18 @@ struct tidy_trigger {
 struct continue_join {
   static constexpr message_traits traits{.name = "continue_join", .protocol = 4};
 
-  signal_came event{};
+  signal_came event{}; ///< with the `seq_id` 0, all keys are tried. Protocol 6
   std::string cursor{};
+  /// With `cursor`, the rest of a `key_walk`, and how many walks have finished. Protocol 6.
+  std::int64_t next_day = 0;
+  std::int64_t walk_count = 0;
 
   template <class Self = continue_join>
   static constexpr auto fields() {
     return field_list(model::field(1, "event", &Self::event),
-                      model::field(2, "cursor", &Self::cursor));
+                      model::field(2, "cursor", &Self::cursor),
+                      model::field(975, "next_day", &Self::next_day),
+                      model::field(976, "walk_count", &Self::walk_count));
   }
 };
 

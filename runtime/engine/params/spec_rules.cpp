@@ -29,6 +29,7 @@ params::instance_facts facts_of(const run_spec& spec, const model::workflow& def
   facts.schedule = schedule_of(spec, definition);
   facts.interval = spec.interval ? &*spec.interval : nullptr;
   facts.calendar = definition.calendar ? &*definition.calendar : nullptr;
+  facts.signal_triggers = definition.signal_triggers ? &*definition.signal_triggers : nullptr;
   facts.policy = spec.policy;
   facts.environment = definition.environment ? &*definition.environment : nullptr;
   if (spec.properties.param_access)

@@ -1,6 +1,7 @@
 #include "runtime/engine/protocol/message_protocol.hpp"
 
 #include "runtime/engine/messages/protocol.hpp"
+#include "runtime/model/signals/windows.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/step_types/setting_protocol.hpp"
 #include "runtime/params/typed_reference.hpp"
@@ -48,6 +49,26 @@ std::uint64_t protocol_of_steps(const std::vector<model::step>& steps) {
   return protocol;
 }
 
+bool has_new_input_mapping(const model::signal_trigger& trigger) {
+  return trigger.definitions && std::ranges::any_of(*trigger.definitions, [](const auto& input) {
+           const auto& entry = input.second;
+           return entry.window || entry.whole
+                  || (entry.within && !entry.within->empty()
+                      && model::parse_window_unit(entry.within->begin()->second)
+                           > model::period_unit::month);
+         });
+}
+
+bool uses_new_windows(const message& request) {
+  if (const auto* declare = request.get_if<declare_signal>(); declare && declare->declaration) {
+    const auto* time = declare->declaration->partitions.time_dimension();
+    return time && time->period > model::period_unit::month;
+  }
+  const auto* push = request.get_if<push_definition>();
+  return push && push->request.workflow.signal_triggers
+         && std::ranges::any_of(*push->request.workflow.signal_triggers, has_new_input_mapping);
+}
+
 /// The protocol that the fields of a message require. A field that the previous release must not
 /// ignore is listed here until the next release.
 std::uint64_t protocol_of_content(const message& request) {
@@ -82,7 +103,8 @@ std::uint64_t protocol_of_content(const message& request) {
 } // namespace
 
 std::uint64_t protocol_of(const message& x) {
-  return std::max(traits_of(x).protocol, protocol_of_content(x));
+  return std::max(
+    {traits_of(x).protocol, protocol_of_content(x), uses_new_windows(x) ? protocol_6 : 1});
 }
 
 } // namespace tutti::engine

@@ -14,6 +14,7 @@
 #include "runtime/engine/state/child_run.hpp"
 #include "runtime/engine/state/earlier_runs.hpp"
 #include "runtime/engine/state/scheduled_dates.hpp"
+#include "runtime/model/signals/input_mapping.hpp"
 #include "runtime/params/alerting.hpp"
 
 #include <algorithm>
@@ -99,6 +100,10 @@ result<model::param_map> evaluate_restart_params(const run_spec& spec, const run
   for (const auto* source : {inputs.run_params, inputs.restart_params})
     for (const auto& entry : source != nullptr ? *source : model::param_map{})
       given.insert(entry.first);
+  if (definition.signal_triggers)
+    for (const auto& trigger : *definition.signal_triggers)
+      for (const auto& name : model::bound_params_of(trigger))
+        given.insert(name);
   inputs.previous = &values;
   auto made = params::evaluate_workflow_params(inputs, around.now);
   if (made) {

@@ -3,6 +3,7 @@
 #include "runtime/engine/params/param_schema.hpp"
 #include "runtime/engine/state/run_context.hpp"
 #include "runtime/model/environments/names.hpp"
+#include "runtime/model/signals/input_mapping.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 #include "runtime/model/step_types/job_templates.hpp"
 #include "runtime/params/evaluate.hpp"
@@ -52,6 +53,10 @@ void add_sample_keys(const model::workflow& workflow, model::param_map& run_para
       if (!model::is_built_in_date_key(name)
           && !(workflow.params && workflow.params->contains(name)))
         run_params.set(name, model::make_param(model::value{std::string{"20200913"}}));
+  for (const auto& trigger : *workflow.signal_triggers)
+    for (const auto& name : model::bound_params_of(trigger))
+      if (!(workflow.params && workflow.params->contains(name)))
+        run_params.set(name, model::make_param(model::value{std::string{"2020-09-13"}}));
 }
 
 /// Checks the literals of a step by the validators of its job template, where they are known now:

@@ -11,23 +11,36 @@ namespace tutti::engine {
 
 namespace {
 
-result<cron::period_calendar> calendar_of_param(const model::partition_scheme& scheme,
-                                                const std::string& param) {
-  const auto* dimension = scheme.time_dimension();
-  if (!dimension || dimension->param != param)
-    return bad_request(fmt::format("the signal does not declare its param [{0}] as a period; push "
-                                   "a signal document with partitions: {{{0}: hourly}} or daily",
-                                   param));
-  const auto zone = TUTTI_TRY(cron::find_zone(scheme.timezone));
-  return cron::period_calendar{*dimension->period, zone, scheme.calendar};
+std::optional<cron::period_calendar>
+calendar_of_param(const model::partition_scheme& scheme, const std::string& param,
+                  const std::optional<model::business_calendar>& business_days) {
+  const auto period = period_of_param(scheme, param);
+  const auto zone = period ? cron::find_zone(scheme.timezone) : error{};
+  if (!period || !zone)
+    return std::nullopt;
+  return cron::period_calendar{*period, *zone, scheme.calendar ? scheme.calendar : business_days};
+}
+
+error undeclared_period(const std::string& param) {
+  return bad_request(fmt::format("the signal does not declare its param [{0}] as a period; push "
+                                 "a signal document with partitions: {{{0}: hourly}} or daily",
+                                 param));
 }
 
 } // namespace
 
+std::optional<model::period_unit> period_of_param(const model::partition_scheme& scheme,
+                                                  const std::string& param) {
+  if (param.empty())
+    return std::nullopt;
+  if (const auto* dimension = scheme.time_dimension())
+    return dimension->param == param ? dimension->period : std::nullopt;
+  return model::window_unit_of_key(param).value_or(model::period_unit::day);
+}
+
 std::optional<cron::period_calendar> calendar_of_scheme(const model::partition_scheme& scheme) {
   const auto* dimension = scheme.time_dimension();
-  const auto calendar = dimension ? calendar_of_param(scheme, dimension->param) : error{};
-  return calendar ? std::optional{*calendar} : std::nullopt;
+  return dimension ? calendar_of_param(scheme, dimension->param, {}) : std::nullopt;
 }
 
 void normalize_hour(const model::partition_scheme& scheme, model::signal_values& params) {
@@ -49,9 +62,11 @@ std::string rollup_progress::text() const {
 }
 
 rollup::rollup(const model::partition_scheme& scheme, const std::vector<std::string>& bound,
-               std::string window_param, signal_conditions conditions)
-  : scheme_(scheme),
+               std::string window_param, signal_conditions conditions,
+               const std::optional<model::business_calendar>& business_days)
+  : is_declared_(scheme.time_dimension() != nullptr),
     window_param_(std::move(window_param)),
+    periods_(calendar_of_param(scheme, window_param_, business_days)),
     conditions_(std::move(conditions)) {
   for (const auto& dimension : scheme.dimensions)
     if (!dimension.period && std::ranges::count(bound, dimension.param) == 0)
@@ -61,15 +76,15 @@ rollup::rollup(const model::partition_scheme& scheme, const std::vector<std::str
 result<rollup_member> rollup::member_of(const model::signal_values& params) const {
   rollup_member member;
   if (!window_param_.empty()) {
-    const auto calendar = calendar_of_param(scheme_, window_param_);
     const auto* value = params.find(window_param_);
-    if (!calendar || !value)
-      return calendar ? bad_request(fmt::format("it lacks the param [{}]", window_param_))
-                      : calendar.error();
-    const auto start = calendar->parse(model::key_text(*value));
+    if (!value)
+      return bad_request(fmt::format("it lacks the param [{}]", window_param_));
+    const auto start = periods_ ? periods_->parse(model::key_text(*value)) : error{};
+    if (!periods_ || (!start && !is_declared_))
+      return undeclared_period(window_param_);
     if (!start)
       return bad_request(fmt::format("its param [{}] {}", window_param_, start.error().message));
-    member.push_back(calendar->key(*start));
+    member.push_back(periods_->key(*start));
   }
   for (const auto* dimension : lists_) {
     const auto* value = params.find(dimension->param);
@@ -80,6 +95,35 @@ result<rollup_member> rollup::member_of(const model::signal_values& params) cons
         "its param [{}] is none of the values that the signal declares", dimension->param));
   }
   return member;
+}
+
+std::optional<model::day_window> rollup::days_of(const rollup_member& member) const {
+  if (!periods_ || member.empty())
+    return std::nullopt;
+  if (periods_->unit() != model::period_unit::hour)
+    return model::parse_window(periods_->unit(), member.front());
+  const auto day = model::leading_day(member.front());
+  return day ? std::optional{model::day_window{.first = *day, .last = *day}} : std::nullopt;
+}
+
+model::day_window rollup::whole_periods(const model::day_window& days) const {
+  if (!periods_ || periods_->unit() <= model::period_unit::day || days.first > days.last)
+    return days;
+  return {.first = model::window_of_day(periods_->unit(), days.first).first,
+          .last = model::window_of_day(periods_->unit(), days.last).last};
+}
+
+bool rollup::fits_into(model::period_unit outer) const {
+  const auto own = periods_ ? periods_->unit() : outer;
+  return own == outer || (own < outer && own != model::period_unit::week);
+}
+
+bool rollup::is_open(std::int64_t day) const {
+  return !periods_ || periods_->is_open(periods_->start_of_day(day));
+}
+
+bool rollup::has_periods(const model::day_window& window) const {
+  return !periods_ || !periods_->keys_in(window).empty();
 }
 
 ordered_map<std::string> rollup::params_of(const rollup_member& member) const {
@@ -105,10 +149,10 @@ std::vector<std::string> rollup::values_of(const model::partition_dimension& lis
 
 result<std::size_t> rollup::count(const model::day_window& window) const {
   std::size_t total = 1;
-  if (!window_param_.empty()) {
-    const auto calendar = TUTTI_TRY(calendar_of_param(scheme_, window_param_));
-    total = calendar.count_in(window);
-  }
+  if (periods_)
+    total = window.first > window.last ? 0 : periods_->count_in(window);
+  else if (!window_param_.empty())
+    return undeclared_period(window_param_);
   for (const auto* list : lists_)
     total *= conditions_.contains(list->param) ? values_of(*list).size() : list->values.size();
   if (total > model::rollup_members_max)
@@ -120,8 +164,11 @@ result<std::size_t> rollup::count(const model::day_window& window) const {
 
 bool rollup::is_first(const model::day_window& window, const rollup_member& member) const {
   rollup_member first;
-  if (const auto calendar = window_param_.empty() ? std::nullopt : calendar_of_scheme(scheme_))
-    first.push_back(calendar->key(calendar->start_of_day(window.first)));
+  auto day = window.first;
+  while (day < window.last && !is_open(day))
+    ++day;
+  if (periods_)
+    first.push_back(periods_->key(periods_->start_of_day(day)));
   for (const auto* list : lists_)
     if (const auto values = values_of(*list); !values.empty())
       first.push_back(values.front());
@@ -138,19 +185,21 @@ result<std::vector<rollup_member>> rollup::members(const model::day_window& wind
         longer.emplace_back(member).push_back(value);
     all = std::move(longer);
   };
-  if (const auto calendar = window_param_.empty() ? std::nullopt : calendar_of_scheme(scheme_))
-    extend(calendar->keys_in(window));
+  if (periods_)
+    extend(periods_->keys_in(window));
   for (const auto* list : lists_)
     extend(values_of(*list));
   return all;
 }
 
-result<rollup_progress>
-rollup::progress(const model::day_window& window,
-                 const std::function<bool(const rollup_member&)>& has) const {
+result<rollup_progress> rollup::progress(const model::day_window& window,
+                                         const std::function<bool(const rollup_member&)>& has,
+                                         const std::string& until) const {
   constexpr std::size_t lacking_max = 5;
   constexpr std::size_t date_length = 11; // `2026-01-05T`
   auto all = TUTTI_TRY(members(window));
+  if (!until.empty())
+    std::erase_if(all, [&](const rollup_member& member) { return member.front() > until; });
   rollup_progress found{.total = all.size()};
   for (auto& member : all) {
     if (has(member)) {

@@ -1,6 +1,7 @@
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/stored.hpp"
 
 #include <array>
 
@@ -64,7 +65,9 @@ std::string entry_text(const model::signal_trigger_entry& x) {
   return "SignalTrigger.SignalTriggerEntry(matchParams="
          + (x.match_params ? enclosed('{', *x.match_params, '}', condition) : "null") + ", joinKeys="
          + (x.join_keys ? enclosed('[', *x.join_keys, ']', [](auto& y) { return y; }) : "null")
-         + (x.within ? ", within=" + enclosed('{', *x.within, '}', window) : "") + ")";
+         + (x.within ? ", within=" + enclosed('{', *x.within, '}', window) : "")
+         + (x.window ? ", window=" + model::json_text(*x.window) : "")
+         + (x.whole ? ", whole=" + model::json_text(*x.whole) : "") + ")";
 }
 
 } // namespace
@@ -79,7 +82,8 @@ std::string trigger_uuid(const model::signal_trigger& x) {
                           + (x.definitions ? enclosed('{', *x.definitions, '}', entry) : "null")
                           + ", params=" + (x.params ? enclosed('{', *x.params, '}', param) : "null")
                           + ", condition=" + or_null(x.condition)
-                          + ", dedupExpr=" + or_null(x.dedup_expr) + keys + ")");
+                          + ", dedupExpr=" + or_null(x.dedup_expr) + keys
+                          + (x.calendar ? ", calendar=" + model::encode(*x.calendar) : "") + ")");
 }
 
 } // namespace tutti::engine

@@ -4,6 +4,7 @@
 #include "runtime/cron/wall_time.hpp"
 #include "runtime/engine/state/run_context.hpp"
 #include "runtime/model/access/param_origin.hpp"
+#include "runtime/model/signals/input_mapping.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 #include "runtime/model/signals/windows.hpp"
 #include "runtime/params/interpolate.hpp"
@@ -104,15 +105,15 @@ model::value format_date_key(std::int64_t day, const model::param* declared,
   return model::value{is_iso && !is_number ? model::iso_date_of(day) : model::compact_date_of(day)};
 }
 
-model::param_map key_params_of(const model::signal_trigger& trigger, const trigger_match& match) {
+model::param_map key_params_of(const model::signal_trigger& trigger, const trigger_match& match,
+                               const std::vector<std::string>& key) {
   model::param_map values;
   for (const auto& [signal, event] : match) {
-    const auto& entry = *trigger.definitions->find(signal);
-    for (auto i = values.size(); entry.join_keys && i < entry.join_keys->size(); ++i) {
-      const auto& name = (*entry.join_keys)[i];
-      auto value = *event.second.find(name);
-      if (const auto unit = model::window_of_param(entry, name))
-        value.v = model::window_key(*unit, model::leading_day(model::key_text(value)).value_or(0));
+    const model::input_mapping mapping{trigger, *trigger.definitions->find(signal)};
+    for (auto i = values.size(); i < mapping.params().size(); ++i) {
+      auto value = *event.second.find(mapping.params()[i]);
+      if (mapping.params()[i] == mapping.window_param())
+        value.v = key.at(i);
       values.append(trigger.key_params->at(i), key_param(value));
     }
   }
@@ -139,10 +140,9 @@ ordered_map<model::period_unit> long_window_keys(const model::workflow& definiti
     if (!trigger.key_params)
       continue;
     for (const auto& [signal, entry] : *trigger.definitions)
-      for (std::size_t i = 0; entry.within && i < entry.join_keys->size(); ++i)
-        if (const auto period = model::window_of_param(entry, (*entry.join_keys)[i]);
-            period > model::period_unit::day)
-          keys.set(trigger.key_params->at(i), *period);
+      if (const model::input_mapping mapping{trigger, entry};
+          mapping.key_unit() > model::period_unit::day)
+        keys.set(trigger.key_params->at(mapping.time_key().value_or(0)), mapping.key_unit());
   }
   return keys;
 }

@@ -9,13 +9,14 @@ namespace tutti::engine {
 using trigger_match = ordered_map<std::pair<std::int64_t, model::signal_values>>;
 
 /// The run params of a match. @pre the trigger has `key_params`
-model::param_map key_params_of(const model::signal_trigger& trigger, const trigger_match& match);
+model::param_map key_params_of(const model::signal_trigger& trigger, const trigger_match& match,
+                               const std::vector<std::string>& key);
 
 /// Restricts key params that a caller with only the role `run` has announced, if the workflow lists
 /// its `allowed_params`.
 void restrict_announced_params(run_spec& spec, const model::workflow& definition);
 
-/// The keys of the rollups to weeks and months.
+/// The keys of windows whose period is longer than a day.
 ordered_map<model::period_unit> long_window_keys(const model::workflow& definition);
 
 /// For a start without events: names the keys that get no value, unless a trigger has all of its

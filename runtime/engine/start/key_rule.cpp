@@ -11,6 +11,7 @@
 #include "runtime/engine/state/run_date.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/signals/input_mapping.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 #include "runtime/model/signals/windows.hpp"
 
@@ -120,6 +121,22 @@ void take_date_value(const std::string& name, const model::workflow& definition,
   }
   if (day && found)
     values.erase(name);
+}
+
+/// Whether the start does the work of a trigger whose inputs are all whole.
+bool reads_whole_inputs(const model::workflow& definition, const run_spec& spec) {
+  const auto is_its_trigger = [&](const model::signal_trigger& trigger) {
+    if (!model::has_keys(trigger) || !trigger.key_params->empty())
+      return false;
+    if (!spec.signals)
+      return definition.signal_triggers->size() == 1 && !definition.time_triggers
+             && !has_requested_date(spec.run_params);
+    return std::ranges::all_of(spec.signals->by_name, [&](const auto& event) {
+      return trigger.definitions->contains(event.first);
+    });
+  };
+  return definition.signal_triggers
+         && std::ranges::any_of(*definition.signal_triggers, is_its_trigger);
 }
 
 } // namespace
@@ -318,6 +335,8 @@ std::optional<keyed_start> key_rule::key_of(const run_spec& spec, bool is_daily,
   if (spec.is_child)
     return std::nullopt;
   auto values = values_of(spec.run_params);
+  if (values.empty() && reads_whole_inputs(definition_, spec))
+    return keyed_start{.key = {.kind = key_kind::values}};
   auto triggers = triggers_for(values);
   const auto is_own_series = !triggers.empty();
   // Other params do not change how the schedule divides a day.

@@ -36,6 +36,8 @@ std::string work_key::id() const {
 }
 
 std::string work_key::text() const {
+  if (kind == key_kind::values && values.empty())
+    return "the whole input";
   std::vector<std::string> parts;
   if (is_dated())
     parts.push_back(kind == key_kind::day ? day_text(time / 86'400'000) : utc_minute_text(time));

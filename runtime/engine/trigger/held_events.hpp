@@ -23,7 +23,19 @@ public:
     std::string position{};
     std::string join{};
     std::int64_t seq_id = 0;
+    bool is_withdrawal = false;
   };
+
+  /// The joins from `first` up to the last one that starts with `last`.
+  struct range {
+    std::string first{};
+    std::string last{};
+  };
+
+  /// Each part of a join starts with a digit. This sorts after them, and before `unmatched_join`.
+  static constexpr char after_all = ':';
+
+  static range with_prefix(const std::string& prefix) { return {.first = prefix, .last = prefix}; }
 
   held_events(const std::string& workflow_id, const std::string& trigger_uuid,
               const row_reader& reader)
@@ -31,22 +43,28 @@ public:
       uuid_(trigger_uuid),
       rows_(reader) {}
 
-  /// Up to `count` entries whose `join` starts with `prefix`, from the position after `cursor`.
-  result<std::vector<entry>> list(const std::string& signal, std::string_view prefix,
-                                  std::size_t count, const std::string& cursor = {}) const;
+  /// Up to `count` entries, from the position after `cursor`.
+  result<std::vector<entry>> list(const std::string& signal, const range& joins, std::size_t count,
+                                  const std::string& cursor = {}) const;
 
-  /// The same from the end.
+  /// The last `count` entries whose `join` starts with `prefix`.
   result<std::vector<entry>> list_back(const std::string& signal, std::string_view prefix,
                                        std::size_t count) const;
 
-  result<bool> has_at_least(const std::string& signal, std::string_view prefix,
-                            std::size_t count) const;
+  /// The last entry with the prefix that is before `join`.
+  result<std::optional<entry>> last_before(const std::string& signal, std::string_view prefix,
+                                           std::string_view join) const;
+
+  /// The cursor before the entries with this prefix.
+  std::string position_of(const std::string& signal, std::string_view prefix) const;
+
+  result<bool> has_at_least(const std::string& signal, const range& joins, std::size_t count) const;
 
   /// Nothing if a view reads while the trigger replaces the event.
   result<std::optional<event>> read(const std::string& signal, std::int64_t seq_id) const;
 
-  /// The first event whose `join` starts with `prefix`.
-  result<std::optional<event>> find(const std::string& signal, std::string_view prefix) const;
+  /// The event that has this `join`.
+  result<std::optional<event>> find(const std::string& signal, const std::string& join) const;
 
   void write(const std::string& signal, const event& held);
   void erase(const std::string& signal, const event& held);
@@ -54,7 +72,6 @@ public:
   std::vector<row_change> take_changes() { return std::move(changes_); }
 
 private:
-  std::string index_prefix(const std::string& signal, std::string_view prefix) const;
   void change(const std::string& signal, const event& held, bool is_present);
 
   const std::string& workflow_id_;

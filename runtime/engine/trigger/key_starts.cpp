@@ -21,17 +21,20 @@ void trigger_processor::replay(const trigger_state& trigger, const std::string& 
          replay_signal{.listener = {listener(trigger.uuid), conditions_of(trigger.definition, name),
                                     true},
                        .last = last});
+  else if (has_shared_events(trigger.definition))
+    send(mem_.id,
+         continue_join{
+           .event
+           = {.token = trigger.uuid, .name = name, .params = {}, .replayed_time = ctx_.now}});
 }
 
 void trigger_processor::start_key(trigger_state& trigger, key_match match,
                                   const signal_came& event) {
-  const auto is_missed = std::ranges::all_of(trigger.signals, [&](const trigger_signal& signal) {
-    return match.newest.find(signal.name)->first <= signal.since;
-  });
+  const auto is_missed = !match.is_live;
   std::optional<start_run> request;
   if (!is_missed)
-    request = count_match(trigger, match.newest, event);
-  else if (auto made = start_of(workflow_id(), trigger, match.newest, ctx_))
+    request = count_match(trigger, match.newest, event, match.key);
+  else if (auto made = start_of(workflow_id(), trigger, match.newest, ctx_, match.key))
     request.emplace(std::move(*made)).signals->chain = {workflow_id()};
   if (!request)
     return;
@@ -52,9 +55,10 @@ void trigger_processor::offer_events(offer_key offer, std::vector<signal_event_r
   send(workflow_entity(workflow_id()), std::move(offer));
 }
 
-void trigger_processor::offer_replaced(const trigger_state& trigger, const signal_came& event) {
+void trigger_processor::offer_replaced(const trigger_state& trigger, const signal_came& event,
+                                       const std::vector<std::string>& key) {
   auto request = start_of(workflow_id(), trigger, {{event.name, {event.seq_id, event.params}}},
-                          ctx_);
+                          ctx_, key);
   if (request && event.replayed_time != 0)
     offer_events({.start = std::move(*request),
                   .is_missed = true,
@@ -80,8 +84,7 @@ status trigger_processor::check_event(const trigger_state& trigger,
   if (event.chain.size() >= chain_max)
     return bad_request("the repeat has passed through " + std::to_string(chain_max)
                        + " workflows, which is the limit");
-  const auto key = event_key(trigger.definition, event.name, event.params);
-  return key ? check_rollup_member(trigger, event) : status{key.error()};
+  return has_keys(trigger.definition) ? check_key_event(trigger, event) : status{unit{}};
 }
 
 status trigger_processor::on_keyed_event(trigger_state& trigger, const trigger_signal& signal,
@@ -95,12 +98,12 @@ status trigger_processor::join_keys(trigger_state& trigger, const continue_join&
   auto page = TUTTI_TRY(join_event(workflow_id(), trigger, request, ctx_, out_));
   for (auto& match : page.matches)
     start_key(trigger, std::move(match), request.event);
-  if (page.is_replaced)
-    offer_replaced(trigger, request.event);
+  if (page.replaced_key)
+    offer_replaced(trigger, request.event, *page.replaced_key);
   if (!page.matches.empty())
     write(trigger);
-  if (!page.cursor.empty())
-    send(mem_.id, continue_join{.event = request.event, .cursor = std::move(page.cursor)});
+  if (page.next)
+    send(mem_.id, std::move(*page.next));
   return unit{};
 }
 

@@ -2,15 +2,11 @@
 
 #include "runtime/engine/keys/merged_events.hpp"
 #include "runtime/engine/machine/slice_budget.hpp"
-#include "runtime/engine/signal/members.hpp"
-#include "runtime/engine/trigger/held_events.hpp"
-#include "runtime/model/access/param_origin.hpp"
-#include "runtime/model/signals/signal_keys.hpp"
+#include "runtime/engine/trigger/key_walk.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
 #include <set>
 
 namespace tutti::engine {
@@ -19,137 +15,81 @@ namespace {
 
 constexpr std::size_t keys_per_page = 100;
 
-using join_key = std::vector<std::string>;
-
-/// The text of a part of a key is a prefix of the text of the whole key.
-std::string encode_join_key(const join_key& key, std::size_t count) {
-  std::string text;
-  for (std::size_t i = 0; i < std::min(count, key.size()); ++i)
-    text += fmt::format("{}:{}", key[i].size(), key[i]);
-  return text;
-}
-
-/// One signal of a trigger, and which of its events a key needs.
-struct join_input {
-  join_input(const trigger_state& trigger, const trigger_signal& signal)
-    : name(signal.name),
-      entry(*trigger.definition.definitions->find(signal.name)),
-      members(signal.partitions, *entry.join_keys,
-              entry.within && !entry.within->empty() ? entry.within->begin()->first : "",
-              entry.match_params.value_or(signal_conditions{})) {}
-
-  std::size_t key_size() const { return entry.join_keys->size(); }
-
-  model::day_window window_of(const join_key& key) const {
-    for (std::size_t i = 0; i < std::min(key.size(), key_size()); ++i)
-      if (const auto unit = model::window_of_param(entry, (*entry.join_keys)[i]))
-        return model::parse_window(*unit, key[i]).value_or(model::day_window{});
-    return {};
-  }
-
-  const std::string& name;
-  const model::signal_trigger_entry& entry;
-  rollup members;
-};
+/// What an entry of the index counts in the budget of a page.
+constexpr std::size_t held_entry_bytes = 64;
 
 join_input input_named(const trigger_state& trigger, const std::string& signal) {
   return {trigger, *std::ranges::find(trigger.signals, signal, &trigger_signal::name)};
 }
 
-/// The events that a key has of one signal.
-struct input_events {
-  std::vector<std::int64_t> seq_ids{};
-  rollup_progress progress{};
-};
-
-result<input_events> events_of_key(const held_events& events, const join_input& input,
-                                   const join_key& key) {
-  const auto prefix = encode_join_key(key, input.key_size());
-  const auto is_single = input.members.is_trivial();
-  // An earlier declaration may have left entries for other members.
-  const auto listed
-    = TUTTI_TRY(events.list(input.name, prefix, is_single ? 1 : 2 * model::rollup_members_max));
-  input_events found{.progress = {.count = listed.size(), .total = 1}};
-  if (is_single || key.size() < input.key_size()) {
-    found.progress.count = std::min<std::size_t>(listed.size(), 1);
-    if (!listed.empty())
-      found.seq_ids.push_back(listed.front().seq_id);
-    return found;
-  }
-  std::map<std::string_view, std::int64_t> by_member;
-  for (const auto& entry : listed)
-    by_member[std::string_view{entry.join}.substr(prefix.size())] = entry.seq_id;
-  auto progress = input.members.progress(input.window_of(key), [&](const rollup_member& member) {
-    const auto at = by_member.find(encode_join_key(member, member.size()));
-    if (at != by_member.end())
-      found.seq_ids.push_back(at->second);
-    return at != by_member.end();
-  });
-  // Its events are reported as dropped, with that cause.
-  found.progress = progress && progress->total > 0 ? std::move(*progress)
-                                                   : rollup_progress{.total = 1};
-  return found;
+std::vector<join_input> inputs_of_trigger(const trigger_state& trigger) {
+  std::vector<join_input> inputs;
+  inputs.reserve(trigger.signals.size());
+  for (const auto& signal : trigger.signals)
+    inputs.emplace_back(trigger, signal);
+  return inputs;
 }
 
-/// A test for `events_of_key` that does not enumerate the members.
-result<bool> has_enough_events(const held_events& events, const join_input& input,
-                               const join_key& key) {
-  if (input.members.is_trivial())
-    return true;
-  const auto total = input.members.count(input.window_of(key));
-  return total ? events.has_at_least(input.name, encode_join_key(key, input.key_size()), *total)
-               : result<bool>{false};
+/// The positions of the inputs that a walk has to follow to find each key.
+std::vector<std::size_t> leading_inputs(const std::vector<join_input>& inputs) {
+  std::vector<std::size_t> leads;
+  for (std::size_t i = 0; i < inputs.size(); ++i) {
+    if (!inputs[i].has_all_keys())
+      continue;
+    if (!inputs[i].may_be_empty())
+      return {i};
+    leads.push_back(i);
+  }
+  return leads;
 }
 
 /// One call of `join_event`.
 class key_joiner {
 public:
-  key_joiner(held_events& events, const trigger_state& trigger)
+  key_joiner(held_events& events, const trigger_state& trigger, const continue_join& request)
     : events_(events),
-      trigger_(trigger) {}
+      trigger_(trigger),
+      request_(request),
+      inputs_(inputs_of_trigger(trigger)),
+      leads_(leading_inputs(inputs_)) {}
 
-  /// Adds a match if the key has all its events.
-  status complete(const join_key& key) {
-    for (const auto& signal : trigger_.signals)
-      if (const auto enough = has_enough_events(events_, {trigger_, signal}, key);
-          !enough || !*enough)
-        return enough ? status{unit{}} : enough.error();
+  /// Adds a match if the key is ready, and the event has a part in that.
+  /// @param lead the input whose walk has found the key; only the first that has the key counts
+  status complete(const join_key& key, std::optional<std::size_t> lead = {}) {
+    for (const auto& input : inputs_)
+      if (!TUTTI_TRY(input.may_be_ready(events_, key)))
+        return unit{};
     std::vector<input_events> all;
-    for (const auto& signal : trigger_.signals) {
-      auto found = events_of_key(events_, {trigger_, signal}, key);
-      if (!found || !found->progress.is_complete())
-        return found ? status{unit{}} : found.error();
-      all.push_back(std::move(*found));
+    for (const auto& input : inputs_) {
+      all.push_back(TUTTI_TRY(input.events_of(events_, key)));
+      bytes_ += all.back().events.size() * held_entry_bytes;
+      if (!all.back().is_ready || !is_affected(input, all.back()))
+        return unit{};
     }
-    key_match match;
-    for (std::size_t i = 0; i < all.size(); ++i) {
-      std::ranges::sort(all[i].seq_ids);
-      for (const auto seq_id : all[i].seq_ids)
-        TUTTI_TRY(add_event(match, trigger_.signals[i].name, seq_id));
-    }
-    page_.matches.push_back(std::move(match));
+    const auto first = std::ranges::find_if(leads_, [&](auto i) { return all[i].implies_key; });
+    if (first == leads_.end() || lead.value_or(*first) != *first)
+      return unit{};
+    page_.matches.push_back({.key = key});
+    for (std::size_t i = 0; i < all.size(); ++i)
+      TUTTI_TRY(add_events(page_.matches.back(), i, std::move(all[i])));
     return unit{};
   }
 
-  /// Tries the whole keys that start with `key`, as the most detailed signal has them.
-  status complete_all(const join_key& key, const std::string& cursor) {
-    const auto& detailed = *std::ranges::max_element(trigger_.signals, {}, [&](const auto& signal) {
-      return join_input{trigger_, signal}.key_size();
-    });
-    const auto listed = TUTTI_TRY(
-      events_.list(detailed.name, encode_join_key(key, key.size()), keys_per_page, cursor));
+  /// Tries a page of the keys.
+  status complete_all(const key_scope& scope) {
     slice_budget budget{keys_per_page};
-    join_key previous;
-    for (const auto& entry : listed) {
-      const auto other = TUTTI_TRY(events_.read(detailed.name, entry.seq_id));
-      const auto whole = other ? event_key(trigger_.definition, detailed.name, other->row.params)
-                               : result<join_key>{previous};
-      const auto before = bytes_;
-      if (whole && std::exchange(previous, *whole) != *whole)
-        TUTTI_TRY(complete(*whole));
-      if (!budget.spend(bytes_ - before)) {
-        page_.cursor = entry.position;
-        break;
+    for (auto rest = request_; rest.walk_count < std::ssize(leads_); ++rest.walk_count) {
+      const auto lead = leads_[static_cast<std::size_t>(rest.walk_count)];
+      key_walk walk{events_, inputs_[lead], scope, std::exchange(rest.cursor, {}), rest.next_day};
+      while (!walk.is_done()) {
+        if (const auto key = TUTTI_TRY(walk.next()))
+          TUTTI_TRY(complete(*key, lead));
+        if (budget.spend(std::exchange(bytes_, 0)) || walk.is_done())
+          continue;
+        rest.cursor = walk.cursor();
+        rest.next_day = walk.next_day();
+        page_.next = std::move(rest);
+        return unit{};
       }
     }
     return unit{};
@@ -158,28 +98,53 @@ public:
   join_page take() { return std::move(page_); }
 
 private:
-  status add_event(key_match& match, const std::string& signal, std::int64_t seq_id) {
-    auto found = events_.read(signal, seq_id);
-    if (!found || !*found)
-      return found ? error{ec::corrupt, fmt::format("event {} of signal [{}] has no row at trigger "
-                                                    "[{}]",
-                                                    seq_id, signal, trigger_.uuid)}
-                   : found.error();
-    auto& row = (*found)->row;
-    bytes_ += model::encode(row).size();
-    if (std::exchange(row.unmatched, false))
-      events_.write(signal, **found);
-    match.events.push_back({.name = signal, .seq_id = seq_id, .producer = row.producer});
-    for (const auto older : row.replaced)
-      if (match.replaced.size() < merged_events_max)
-        match.replaced.push_back({.name = signal, .seq_id = older});
-    match.time = std::max(match.time, row.time);
-    match.newest.set(signal, {seq_id, std::move(row.params)});
+  bool is_affected(const join_input& input, const input_events& found) const {
+    const auto& event = request_.event;
+    return !input.slides() || input.name() != event.name || event.seq_id == 0
+           || found.closing_seq_id == event.seq_id
+           || std::ranges::count(found.events, event.seq_id, &input_events::event::seq_id) > 0;
+  }
+
+  /// Reads an event that has made the key ready.
+  result<held_events::event> read_cause(key_match& match, const trigger_signal& signal,
+                                        std::int64_t seq_id) {
+    auto found = TUTTI_TRY(events_.read(signal.name, seq_id));
+    if (!found)
+      return error{ec::corrupt, fmt::format("event {} of signal [{}] has no row at trigger [{}]",
+                                            seq_id, signal.name, trigger_.uuid)};
+    bytes_ += model::encode(found->row).size();
+    match.time = std::max(match.time, found->row.time);
+    match.is_live = match.is_live || seq_id > signal.since;
+    return std::move(*found);
+  }
+
+  status add_events(key_match& match, std::size_t position, input_events found) {
+    const auto& signal = trigger_.signals[position];
+    if (found.closing_seq_id != 0)
+      TUTTI_TRY(read_cause(match, signal, found.closing_seq_id));
+    // Each of many keys would list the entire history of a whole input.
+    const auto lists_replaced = match.key.empty() || !inputs_[position].mapping().params().empty();
+    std::ranges::sort(found.events, {}, &input_events::event::seq_id);
+    for (const auto& [seq_id, has_earlier_reader] : found.events) {
+      auto event = TUTTI_TRY(read_cause(match, signal, seq_id));
+      // The mark stays until the first reader has run, so that `incomplete_keys` finds that key.
+      if (!has_earlier_reader && std::exchange(event.row.unmatched, false))
+        events_.write(signal.name, event);
+      match.events.push_back(
+        {.name = signal.name, .seq_id = seq_id, .producer = event.row.producer});
+      for (const auto older : event.row.replaced)
+        if (lists_replaced && match.replaced.size() < merged_events_max)
+          match.replaced.push_back({.name = signal.name, .seq_id = older});
+      match.newest.set(signal.name, {seq_id, std::move(event.row.params)});
+    }
     return unit{};
   }
 
   held_events& events_;
   const trigger_state& trigger_;
+  const continue_join& request_;
+  std::vector<join_input> inputs_;
+  std::vector<std::size_t> leads_;
   join_page page_;
   std::size_t bytes_ = 0;
 };
@@ -202,7 +167,7 @@ enum class hold_result : std::uint8_t {
 /// Replaces the event of the same partition, unless that one is newer.
 result<hold_result> hold_event(held_events& events, const signal_came& event, std::string join,
                                time_ms now) {
-  auto previous = events.find(event.name, join + '\0');
+  auto previous = events.find(event.name, join);
   // Another declaration has given this event another place.
   const auto moved = event.replayed_time != 0 ? events.read(event.name, event.seq_id)
                                               : std::optional<held_events::event>{};
@@ -230,8 +195,45 @@ result<hold_result> hold_event(held_events& events, const signal_came& event, st
                                     .time = event.replayed_time != 0 ? event.replayed_time : now,
                                     .unmatched = true,
                                     .producer = event.producer,
-                                    .replaced = std::move(replaced)}});
+                                    .replaced = std::move(replaced),
+                                    .is_withdrawal = event.is_withdrawal}});
   return hold_result::added;
+}
+
+bool reads_history(const trigger_state& trigger) {
+  return std::ranges::any_of(trigger.signals, [](const trigger_signal& signal) {
+    return !signal.watched || signal.unread_before != 0;
+  });
+}
+
+result<join_page> join_one_event(held_events& events, const trigger_state& trigger,
+                                 const continue_join& request, time_ms now) {
+  const auto& event = request.event;
+  const auto input = input_named(trigger, event.name);
+  const auto where = input.locate(event.params);
+  // The declaration may have changed since the first page; the events are then read again.
+  if (!where || input.is_before_series(*where))
+    return join_page{};
+  const auto names_one_key = input.has_all_keys() && !input.slides();
+  if (request.cursor.empty()) {
+    const auto held = TUTTI_TRY(hold_event(events, event, input.join_of(*where), now));
+    if (has_shared_events(trigger.definition)
+        && (event.replayed_time != 0 || reads_history(trigger)))
+      return join_page{};
+    if (held == hold_result::replaced && names_one_key)
+      return join_page{.replaced_key = where->key};
+    // Among the events that are read again, the first member stands for its rollup.
+    if (held != hold_result::added
+        && (held != hold_result::known
+            || !input.members().is_first(input.window_of(where->key), where->member)))
+      return join_page{};
+  } else if (!TUTTI_TRY(events.read(event.name, event.seq_id))) {
+    return join_page{}; // The newer event that has replaced it visits all keys itself.
+  }
+  key_joiner joiner{events, trigger, request};
+  const auto scope = TUTTI_TRY(scope_of_event(events, input, *where));
+  TUTTI_TRY(names_one_key ? joiner.complete(where->key) : joiner.complete_all(scope));
+  return joiner.take();
 }
 
 result<incomplete_key> describe_key(const held_events& events, const trigger_state& trigger,
@@ -240,107 +242,50 @@ result<incomplete_key> describe_key(const held_events& events, const trigger_sta
   for (std::size_t i = 0; i < key.size(); ++i)
     description.key.append(trigger.definition.key_params->at(i), key[i]);
   for (const auto& signal : trigger.signals) {
-    const auto found = TUTTI_TRY(events_of_key(events, {trigger, signal}, key));
-    if (found.progress.is_complete())
+    const auto found = TUTTI_TRY(join_input{trigger, signal}.events_of(events, key));
+    if (found.is_ready)
       continue;
     description.missing.push_back(signal.name);
-    if (!found.progress.lacking.empty())
-      description.progress.append(signal.name, found.progress.text());
+    if (!found.progress.empty())
+      description.progress.append(signal.name, found.progress);
   }
   return description;
 }
 
 } // namespace
 
-bool has_keys(const model::signal_trigger& trigger) {
-  return trigger.key_params && !trigger.key_params->empty();
+bool has_shared_events(const model::signal_trigger& trigger) {
+  return model::sliding_key_of(trigger) || model::has_whole_input(trigger);
 }
 
 bool is_rollup(const trigger_state& trigger, const std::string& signal) {
-  return !input_named(trigger, signal).members.is_trivial();
+  return !input_named(trigger, signal).members().is_trivial();
 }
 
 bool is_keyed_join(const trigger_state& trigger) {
   return has_keys(trigger.definition)
-         && (trigger.signals.size() > 1 || is_rollup(trigger, trigger.signals.front().name));
+         && (trigger.signals.size() > 1 || has_shared_events(trigger.definition)
+             || is_rollup(trigger, trigger.signals.front().name));
 }
 
-result<std::vector<std::string>> event_key(const model::signal_trigger& trigger,
-                                           const std::string& signal,
-                                           const model::signal_values& params) {
-  join_key key;
-  const auto* date_key = model::date_key_of(trigger);
-  const auto& entry = *trigger.definitions->find(signal);
-  for (const auto& name : entry.join_keys.value_or(join_key{})) {
-    const auto* value = params.find(name);
-    if (!value)
-      return bad_request(fmt::format("it lacks the param [{}]", name));
-    const auto& target = trigger.key_params->at(key.size());
-    auto& text = key.emplace_back(model::key_text(*value));
-    if (const auto unit = model::window_of_param(entry, name)) {
-      const auto day = model::leading_day(text);
-      if (!day)
-        return bad_request(fmt::format("its param [{}] is not an hour such as 2026-01-05T07, or a "
-                                       "date",
-                                       name));
-      text = model::window_key(*unit, *day);
-    }
-    // Scripts paste dates without a warning, so a date must never contain syntax.
-    if (&target == date_key && !model::day_of_key(text)
-        && (model::is_built_in_date_key(target) || !model::origin::is_plain_word(text)))
-      return bad_request(fmt::format("its param [{}] is not a date such as 20260105", name));
-  }
-  return key;
-}
-
-status check_rollup_member(const trigger_state& trigger, const signal_came& event) {
-  if (!has_keys(trigger.definition))
-    return unit{};
-  const auto input = input_named(trigger, event.name);
-  if (input.members.is_trivial())
-    return unit{};
-  const auto member = input.members.member_of(event.params);
-  const auto key = member ? event_key(trigger.definition, event.name, event.params)
-                          : member.error();
-  const auto all = key ? input.members.count(input.window_of(*key)) : key.error();
-  return all ? status{unit{}} : all.error();
+status check_key_event(const trigger_state& trigger, const signal_came& event) {
+  TUTTI_TRY(input_named(trigger, event.name).locate(event.params));
+  return unit{};
 }
 
 result<join_page> join_event(const std::string& workflow_id, const trigger_state& trigger,
                              const continue_join& request, const surroundings& ctx, outcome& out) {
-  const auto& event = request.event;
   held_events events{workflow_id, trigger.uuid, *ctx.rows};
-  const auto key = event_key(trigger.definition, event.name, event.params);
-  const auto input = input_named(trigger, event.name);
-  const auto member = input.members.member_of(event.params);
-  // The declaration has changed since the first page, and the events are being read again.
-  if (!key || !member)
-    return join_page{};
-  // A newer event that has replaced this one visits all keys itself.
-  result<bool> is_newest = true;
-  auto is_replaced = false;
-  if (request.cursor.empty()) {
-    const auto held = TUTTI_TRY(hold_event(
-      events, event, encode_join_key(*key, key->size()) + encode_join_key(*member, member->size()),
-      ctx.now));
-    // Among the events that are read again, the first member stands for its rollup.
-    is_newest = held == hold_result::added
-                || (held == hold_result::known
-                    && input.members.is_first(input.window_of(*key), *member));
-    is_replaced = held == hold_result::replaced;
-  } else if (const auto held = events.read(event.name, event.seq_id); !held || !*held) {
-    is_newest = held ? result<bool>{false} : held.error();
+  join_page page;
+  if (request.event.seq_id != 0) {
+    page = TUTTI_TRY(join_one_event(events, trigger, request, ctx.now));
+  } else if (!reads_history(trigger)) {
+    key_joiner joiner{events, trigger, request};
+    TUTTI_TRY(joiner.complete_all({}));
+    page = joiner.take();
   }
-  TUTTI_TRY(is_newest);
-  key_joiner joiner{events, trigger};
-  const auto is_whole = key->size() == trigger.definition.key_params->size();
-  TUTTI_TRY(!*is_newest ? status{unit{}}
-            : is_whole  ? joiner.complete(*key)
-                        : joiner.complete_all(*key, request.cursor));
   for (auto& change : events.take_changes())
     out.rows.push_back(std::move(change));
-  auto page = joiner.take();
-  page.is_replaced = is_replaced && is_whole;
   return page;
 }
 
@@ -350,16 +295,13 @@ result<std::vector<incomplete_key>> incomplete_keys(const std::string& workflow_
   constexpr std::size_t rollup_events_max = 1000;
   const held_events events{workflow_id, trigger.uuid, reader};
   std::set<join_key> keys;
-  for (const auto& signal : trigger.signals) {
-    const auto is_single = join_input{trigger, signal}.members.is_trivial();
-    const auto listed = TUTTI_TRY(
-      events.list_back(signal.name, unmatched_join, is_single ? count : rollup_events_max));
-    for (const auto& entry : listed) {
-      const auto event = TUTTI_TRY(events.read(signal.name, entry.seq_id));
-      if (auto key = event ? event_key(trigger.definition, signal.name, event->row.params)
-                           : error{})
-        keys.insert(std::move(*key));
-    }
+  for (const auto& input : inputs_of_trigger(trigger)) {
+    if (input.mapping().params().empty() && !input.has_all_keys())
+      continue;
+    const auto limit = input.members().is_trivial() ? count : rollup_events_max;
+    for (const auto& entry : TUTTI_TRY(events.list_back(input.name(), unmatched_join, limit)))
+      if (const auto event = TUTTI_TRY(events.read(input.name(), entry.seq_id)))
+        keys.insert(input.first_reader(input.location_of(event->row.join)));
   }
   std::vector<incomplete_key> found;
   for (auto key = keys.rbegin(); key != keys.rend() && found.size() < count; ++key) {

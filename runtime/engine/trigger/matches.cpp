@@ -62,10 +62,11 @@ void trigger_processor::start_match(trigger_state& trigger, const trigger_match&
 
 std::optional<start_run> trigger_processor::count_match(trigger_state& trigger,
                                                         const trigger_match& match,
-                                                        const signal_came& event) {
+                                                        const signal_came& event,
+                                                        const std::vector<std::string>& key) {
   ++trigger.matches;
   trigger.last_time = ctx_.now;
-  auto request = start_of(workflow_id(), trigger, match, ctx_);
+  auto request = start_of(workflow_id(), trigger, match, ctx_, key);
   if (!request) {
     ++trigger.skipped;
     trigger.why_skipped = model::plain_error(request.error().message);

@@ -30,7 +30,7 @@ status trigger_processor::on(const set_signal_triggers& x) {
       continue;
     }
     // A new trigger with keys reads the events that this one holds again.
-    if (!has_keys(trigger.definition) || std::ranges::none_of(x.triggers, has_keys))
+    if (!has_keys(trigger.definition) || std::ranges::none_of(x.triggers, model::has_keys))
       TUTTI_TRY(report_waiting(trigger));
     set_expiry(trigger, 0);
     remove(trigger);
@@ -105,11 +105,13 @@ status trigger_processor::on(signal_came x) {
   }
   if (is_keyed_join(trigger))
     return on_keyed_event(trigger, *signal, x);
+  if (x.is_withdrawal)
+    return unit{};
   if (has_keys(trigger.definition)) {
     start_key(trigger,
               {.newest = {{x.name, {x.seq_id, x.params}}},
                .events = {{.name = x.name, .seq_id = x.seq_id, .producer = x.producer}},
-               .time = x.replayed_time},
+               .time = x.replayed_time, .is_live = x.seq_id > signal->since},
               x);
     write(trigger);
     return unit{};

@@ -62,10 +62,13 @@ private:
   /// `event` has completed the match. The caller writes the trigger.
   void start_match(trigger_state& trigger, const trigger_match& match, const signal_came& event);
   std::optional<start_run> count_match(trigger_state& trigger, const trigger_match& match,
-                                       const signal_came& event);
+                                       const signal_came& event,
+                                       const std::vector<std::string>& key = {});
 
   // -- start_on (key_starts.cpp) ------------------------------------------------------------------
 
+  /// Requests the next page of the history. After the last, a trigger with shared events tries all
+  /// keys.
   void replay(const trigger_state& trigger, const std::string& name, std::int64_t last);
   /// A key whose events are all older than the trigger starts no run. The caller writes the
   /// trigger.
@@ -73,7 +76,8 @@ private:
   /// An offer without signal IDs starts nothing. It adds events to the offer that follows it, or
   /// with `is_missed` to an earlier one.
   void offer_events(offer_key offer, std::vector<signal_event_ref> events);
-  void offer_replaced(const trigger_state& trigger, const signal_came& event);
+  void offer_replaced(const trigger_state& trigger, const signal_came& event,
+                      const std::vector<std::string>& key);
   static ordered_map<std::int64_t> unread_history(const trigger_state& trigger);
   /// An error says why the event cannot start a run.
   status check_event(const trigger_state& trigger, const signal_came& event) const;

@@ -3,6 +3,7 @@
 #include "runtime/engine/start/key_params.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/signals/input_mapping.hpp"
 #include "runtime/params/evaluate.hpp"
 
 namespace tutti::engine {
@@ -77,7 +78,8 @@ status check_condition(const std::string& workflow_id, const model::signal_trigg
 } // namespace
 
 result<start_run> start_of(const std::string& workflow_id, const trigger_state& trigger,
-                           const trigger_match& match, const surroundings& around) {
+                           const trigger_match& match, const surroundings& around,
+                           const std::vector<std::string>& key) {
   run_signals known;
   if (trigger.definition.params)
     for (auto& [name, x] : *trigger.definition.params) {
@@ -93,9 +95,17 @@ result<start_run> start_of(const std::string& workflow_id, const trigger_state& 
     ids.append(name, x.first);
     known.by_name.append(name, x.second);
   }
+  // An input whose window is empty is still an input of the run.
+  if (model::has_window(trigger.definition))
+    for (const auto& signal : trigger.signals)
+      if (!known.by_name.contains(signal.name))
+        known.by_name.append(signal.name, model::signal_values{});
   start_run out;
   out.version = "active";
   out.uuid = request_id(workflow_id, trigger, ids, around);
+  // Overlapping windows can have the same newest events.
+  if (const auto sliding = model::sliding_key_of(trigger.definition))
+    out.uuid = model::name_uuid(out.uuid + key.at(*sliding));
   auto& by = out.request.initiator;
   by.type = model::initiator_type::signal;
   by.trigger_uuid = trigger.uuid;
@@ -103,7 +113,7 @@ result<start_run> start_of(const std::string& workflow_id, const trigger_state& 
   if (!known.params.empty())
     by.params = known.params;
   if (trigger.definition.key_params)
-    out.request.run_params = key_params_of(trigger.definition, match);
+    out.request.run_params = key_params_of(trigger.definition, match, key);
   out.request.request_time = around.now;
   out.request.persist_failed_run = true;
   out.signals = std::move(known);

@@ -77,6 +77,7 @@ struct trigger_candidate {
   std::optional<entity_id> producer{}; ///< in a keyed join: `stored_signal::producer`
   /// In a keyed join: older events of its partition that have started no run; sorted.
   std::vector<std::int64_t> replaced{};
+  bool is_withdrawal = false; ///< in a keyed join; its row in the index is then not empty
 
   template <class self = trigger_candidate>
   static constexpr auto fields() {
@@ -85,7 +86,8 @@ struct trigger_candidate {
                       model::field(3, "time", &self::time),
                       model::field(330, "unmatched", &self::unmatched),
                       model::field(650, "producer", &self::producer),
-                      model::field(660, "replaced", &self::replaced));
+                      model::field(660, "replaced", &self::replaced),
+                      model::field(975, "is_withdrawal", &self::is_withdrawal));
   }
 };
 

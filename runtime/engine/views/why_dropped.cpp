@@ -35,6 +35,8 @@ status add_incomplete_keys(json::array& out, const row_reader& reader,
     std::vector<std::string> parts;
     for (const auto& [name, value] : key)
       parts.push_back(fmt::format("{}={}", name, value));
+    if (parts.empty())
+      parts.emplace_back("the first run");
     const auto has_more = i + 1 == shown_max && keys.size() > shown_max;
     std::vector<std::string> signals;
     for (const auto& name : missing) {

@@ -1,8 +1,11 @@
 #include "runtime/model/calendars/workflow_calendar.hpp"
 
+#include "runtime/model/signals/input_mapping.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace tutti::model {
 
@@ -39,6 +42,15 @@ status resolve_calendar(workflow& definition, std::span<const business_calendar>
 
 status share_calendar(workflow& definition) {
   constexpr std::size_t triggers_max = 50;
+  if (definition.calendar && definition.signal_triggers) {
+    if (std::cmp_greater(std::ranges::count_if(*definition.signal_triggers, has_window),
+                         triggers_max))
+      return bad_request(fmt::format(
+        "a workflow with a calendar can have {} triggers with windows; split the workflow",
+        triggers_max));
+    for (auto& trigger : *definition.signal_triggers)
+      trigger.calendar = has_window(trigger) ? definition.calendar : std::nullopt;
+  }
   if (!definition.calendar || !definition.time_triggers)
     return unit{};
   if (definition.time_triggers->size() > triggers_max)

@@ -16,6 +16,8 @@ enum class period_unit : std::uint8_t {
   day = 1,
   week = 2,
   month = 3,
+  quarter = 4, ///< protocol 6
+  year = 5,    ///< protocol 6
 };
 
 /// A param that names a partition: by a period of time, or by one of a list of values.

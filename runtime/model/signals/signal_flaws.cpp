@@ -105,6 +105,8 @@ std::optional<std::string> trigger_flaw(const signal_trigger& x, std::size_t nam
              "the same";
     if (!x.key_params && entry.second.within)
       return "[signal-trigger] within needs key_params";
+    if (!x.key_params && (entry.second.window || entry.second.whole))
+      return "[signal-trigger] window and whole need key_params";
     if (auto found = entry_flaw(entry.first, entry.second))
       return found;
   }

@@ -2,7 +2,6 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/model/int_seq.hpp"
-#include "runtime/model/signals/windows.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -53,12 +52,6 @@ std::vector<signal_value> spellings_of_key(const signal_value& value) {
   if (const auto day = day_of_key(key))
     spellings.push_back({iso_date_of(*day)});
   return spellings;
-}
-
-std::optional<period_unit> window_of_param(const signal_trigger_entry& entry,
-                                           std::string_view param) {
-  const auto* unit = entry.within ? entry.within->find(param) : nullptr;
-  return unit ? parse_window_unit(*unit) : std::nullopt;
 }
 
 bool is_built_in_date_key(std::string_view name) {

@@ -28,10 +28,6 @@ std::string key_text(const signal_value& value);
 /// The values that have the same `key_text`.
 std::vector<signal_value> spellings_of_key(const signal_value& value);
 
-/// The window that a rollup gathers the periods of a param in; nothing for any other param.
-std::optional<period_unit> window_of_param(const signal_trigger_entry& entry,
-                                           std::string_view param);
-
 /// Whether a key param of this name is the date of its run: `day`, `ds`, `load_date`.
 bool is_date_key_name(std::string_view name);
 

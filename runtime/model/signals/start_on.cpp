@@ -2,7 +2,9 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/signals/input_mapping.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
+#include "runtime/model/signals/window_reader.hpp"
 #include "runtime/model/signals/windows.hpp"
 #include "runtime/model/validate.hpp"
 
@@ -16,23 +18,6 @@ namespace tutti::model {
 namespace {
 
 constexpr std::size_t key_params_max = 16;
-
-bool is_key_param_name(std::string_view name) {
-  return !name.empty() && digits_at(name, 0) == 0 && name.find("__") == std::string_view::npos
-         && name.find_first_not_of(
-              "abcdefghijklmnopqrstuvwxyz_ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789")
-              == std::string_view::npos;
-}
-
-/// `day` for `$day` and `${day}`.
-std::optional<std::string> key_reference(const boost::json::value& value) {
-  auto text = value.is_string() ? std::string_view{value.get_string()} : std::string_view{};
-  if (!text.starts_with('$'))
-    return std::nullopt;
-  text = text.starts_with("${") && text.ends_with('}') ? text.substr(2, text.size() - 3)
-                                                       : text.substr(1);
-  return is_key_param_name(text) ? std::optional{std::string{text}} : std::nullopt;
-}
 
 result<signal_value> start_on_literal(const boost::json::value& value) {
   if (value.is_int64())
@@ -56,7 +41,8 @@ result<signal_match_param> start_on_condition(const boost::json::value& value) {
   if (comparison)
     op = comparison->size() == 1 ? parse_signal_operator(comparison->begin()->key()) : std::nullopt;
   if (!op)
-    return bad_request("expected one of the operators =, >, >=, < and <=, or within");
+    return bad_request(
+      "expected one of the operators =, >, >=, < and <=, or a window with within, or from and to");
   auto literal = TUTTI_TRY(start_on_literal(comparison ? comparison->begin()->value() : value));
   return signal_match_param{.value = std::move(literal), .op = op};
 }
@@ -67,10 +53,11 @@ public:
   status add_signal(const std::string& name, const boost::json::value& params) {
     auto& entry = signals_[name];
     auto& bindings = bindings_[name];
-    if (params.is_null())
+    has_all_ = has_all_ || params == "all";
+    if (params.is_null() || params == "all")
       return unit{};
     if (!params.is_object())
-      return bad_request("signal [" + name + "]: expected its params, such as {day: $day}");
+      return bad_request("signal [" + name + "]: expected its params, such as {day: $day}, or all");
     for (const auto& field : params.get_object()) {
       const std::string param{field.key()};
       if (auto added = add_param(entry, bindings, param, field.value()); !added)
@@ -90,14 +77,16 @@ public:
                      [&](const auto& a, const auto& b) { return uses_[a] > uses_[b]; });
     for (auto& [name, entry] : signals_) {
       const auto& bindings = bindings_[name];
-      if (keys_.empty())
+      if (bindings.empty() && (has_all_ || !keys_.empty()))
+        entry.whole = true;
+      if (bindings.empty())
         continue;
       entry.join_keys.emplace();
-      for (std::size_t i = 0; i < std::max<std::size_t>(bindings.size(), 1); ++i) {
+      for (std::size_t i = 0; i < bindings.size(); ++i) {
         const auto* param = bindings.find(keys_[i]);
         if (!param)
           return bad_request("signal [" + name + "] cannot be joined, because it lacks $" + keys_[i]
-                             + "; add that key, or move the signal to wait_for of a job");
+                             + "; add that key, or write all to depend on the whole signal");
         entry.join_keys->push_back(*param);
       }
     }
@@ -110,24 +99,23 @@ public:
   }
 
 private:
-  static status add_window(signal_trigger_entry& entry, const std::string& param,
-                           const boost::json::value& window) {
-    const auto key = key_reference(window);
-    const auto period = key ? window_unit_of_key(*key) : std::nullopt;
-    if (!period)
-      return bad_request("within needs a key whose name says its period: $day, $week or $month");
+  /// Returns the name of its key.
+  static result<std::string> add_window(signal_trigger_entry& entry, const std::string& param,
+                                        const boost::json::value& value) {
+    auto window = TUTTI_TRY(read_window(value));
     if (entry.within)
-      return bad_request("only one param of a signal can have within");
-    entry.within = ordered_map<std::string>{{param, std::string{to_string(*period)}}};
-    return unit{};
+      return bad_request("only one param of a signal can have a window");
+    entry.within = ordered_map<std::string>{{param, std::string{to_string(window.unit)}}};
+    entry.window = std::move(window.options);
+    return std::move(window.key);
   }
 
   status add_param(signal_trigger_entry& entry, ordered_map<std::string>& bindings,
                    const std::string& param, const boost::json::value& value) {
-    const auto* fields = value.if_object();
-    const auto* window = fields && fields->size() == 1 ? fields->if_contains("within") : nullptr;
-    TUTTI_TRY(window ? add_window(entry, param, *window) : status{unit{}});
-    if (const auto key = key_reference(window ? *window : value)) {
+    auto key = key_reference(value);
+    if (is_window(value))
+      key = TUTTI_TRY(add_window(entry, param, value));
+    if (key) {
       if (bindings.contains(*key))
         return bad_request("$" + *key + " is already set by another param of this signal");
       bindings.append(*key, param);
@@ -147,6 +135,7 @@ private:
   ordered_map<ordered_map<std::string>> bindings_;
   std::vector<std::string> keys_;
   ordered_map<std::size_t> uses_;
+  bool has_all_ = false;
 };
 
 result<signal_trigger> parse_start_on_item(const boost::json::value& value) {
@@ -170,17 +159,35 @@ std::optional<std::string> check_key_name(const std::string& name) {
 }
 
 std::optional<std::string> check_window(const signal_trigger_entry& entry,
-                                        const std::vector<std::string>& keys) {
+                                        const signal_trigger& trigger) {
+  const auto& keys = *trigger.key_params;
   const auto params = entry.join_keys.value_or(std::vector<std::string>{});
-  if (entry.within->size() != 1)
+  if (!entry.within || entry.within->size() != 1)
     return "within must have one param";
   const auto& [param, period] = *entry.within->begin();
   const auto at = static_cast<std::size_t>(std::ranges::find(params, param) - params.begin());
   if (at >= std::min(params.size(), keys.size()))
     return "the param [" + param + "] of within is none of the join_keys";
-  if (!parse_window_unit(period) || parse_window_unit(period) != window_unit_of_key(keys[at]))
-    return "within must be day, week or month, as the name of the key param [" + keys[at]
-           + "] says";
+  const auto key_unit = parse_window_unit(period);
+  if (!key_unit || key_unit != window_unit_of_key(keys[at]))
+    return "within must be the period that the name of the key param [" + keys[at] + "] says";
+  if (sliding_key_of(trigger).value_or(at) != at)
+    return "the windows of all signals must have the same key";
+  return entry.window ? check_window_options(*entry.window, *key_unit) : std::nullopt;
+}
+
+std::optional<std::string> check_param_names(const signal_trigger& trigger) {
+  std::set<std::string> seen;
+  for (const auto& name : *trigger.key_params) {
+    if (auto problem = check_key_name(name))
+      return problem;
+    if (!seen.insert(is_built_in_date_key(name) ? "RUN_DATE" : name).second)
+      return "the key param [" + name + "] repeats an earlier one";
+  }
+  for (const auto& name : bound_params_of(trigger))
+    if (check_key_name(name) || is_built_in_date_key(name) || !seen.insert(name).second)
+      return "bounds cannot set $" + name
+             + ", which is built in or already set; choose another name";
   return std::nullopt;
 }
 
@@ -200,20 +207,18 @@ std::optional<std::string> check_key_params(const signal_trigger& trigger) {
   const auto& keys = *trigger.key_params;
   if (keys.size() > key_params_max)
     return "a trigger can have at most " + std::to_string(key_params_max) + " key params";
-  std::set<std::string> seen;
-  for (const auto& name : keys) {
-    if (auto problem = check_key_name(name))
-      return problem;
-    if (!seen.insert(is_built_in_date_key(name) ? "RUN_DATE" : name).second)
-      return "the key param [" + name + "] repeats an earlier one";
-  }
+  if (auto problem = check_param_names(trigger))
+    return problem;
   std::size_t longest = 0;
   for (const auto& [name, entry] : *trigger.definitions) {
     const auto count = entry.join_keys ? entry.join_keys->size() : 0;
-    if (count == 0 && !keys.empty())
+    const auto is_whole = entry.whole.value_or(false);
+    if (is_whole && count > 0)
+      return "signal [" + name + "] cannot have both whole and join_keys";
+    if (count == 0 && !is_whole && has_keys(trigger))
       return "signal [" + name + "] needs join_keys for the key_params";
     longest = std::max(longest, count);
-    if (auto problem = entry.within ? check_window(entry, keys) : std::nullopt)
+    if (auto problem = entry.within || entry.window ? check_window(entry, trigger) : std::nullopt)
       return "signal [" + name + "]: " + *problem;
   }
   if (longest != keys.size())

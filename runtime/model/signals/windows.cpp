@@ -10,7 +10,8 @@ namespace tutti::model {
 
 namespace {
 
-constexpr std::array window_units{period_unit::day, period_unit::week, period_unit::month};
+constexpr std::array window_units{period_unit::day, period_unit::week, period_unit::month,
+                                  period_unit::quarter, period_unit::year};
 
 std::int64_t monday_of(std::int64_t day) {
   constexpr std::int64_t thursday = 3; // The weekday of day 0.
@@ -24,15 +25,24 @@ std::int64_t first_iso_monday(std::int64_t year) {
   return monday_of(day);
 }
 
+/// Months count from January of the year 0.
+std::int64_t first_day_of_month(std::int64_t month) {
+  std::int64_t day = 0;
+  day_number(month / 12 * 10'000 + (month % 12 + 1) * 100 + 1, day);
+  return day;
+}
+
 } // namespace
 
 std::string_view to_string(period_unit unit) {
-  constexpr std::array<std::string_view, 4> names{"hour", "day", "week", "month"};
+  constexpr std::array<std::string_view, 6> names{"hour",  "day",     "week",
+                                                  "month", "quarter", "year"};
   return names.at(static_cast<std::size_t>(unit));
 }
 
 std::string_view period_adjective(period_unit unit) {
-  constexpr std::array<std::string_view, 4> names{"hourly", "daily", "weekly", "monthly"};
+  constexpr std::array<std::string_view, 6> names{"hourly",  "daily",     "weekly",
+                                                  "monthly", "quarterly", "yearly"};
   return names.at(static_cast<std::size_t>(unit));
 }
 
@@ -57,17 +67,24 @@ std::optional<std::int64_t> leading_day(std::string_view value) {
 }
 
 day_window window_of_day(period_unit unit, std::int64_t day) {
-  const auto first_of_month = [](std::int64_t any) { return any - day_of_number(any) % 100 + 1; };
   if (unit == period_unit::week)
     return {.first = monday_of(day), .last = monday_of(day) + 6};
-  if (unit == period_unit::month)
-    return {.first = first_of_month(day), .last = first_of_month(first_of_month(day) + 31) - 1};
-  return {.first = day, .last = day};
+  if (unit < period_unit::month)
+    return {.first = day, .last = day};
+  const auto length = unit == period_unit::month ? 1 : unit == period_unit::quarter ? 3 : 12;
+  const auto date = day_of_number(day);
+  const auto month = (date / 10'000 * 12 + date / 100 % 100 - 1) / length * length;
+  return {.first = first_day_of_month(month), .last = first_day_of_month(month + length) - 1};
 }
 
 std::string window_key(period_unit unit, std::int64_t day) {
   if (unit == period_unit::month)
     return iso_date_of(day).substr(0, 7);
+  if (unit == period_unit::year)
+    return iso_date_of(day).substr(0, 4);
+  if (unit == period_unit::quarter)
+    return iso_date_of(day).substr(0, 4) + "-Q"
+           + std::to_string((day_of_number(day) / 100 % 100 + 2) / 3);
   if (unit != period_unit::week)
     return compact_date_of(day);
   // A week belongs to the year of its Thursday.
@@ -82,6 +99,12 @@ std::optional<day_window> parse_window(period_unit unit, std::string_view key) {
     day = day_of_key(key);
   } else if (unit == period_unit::month && key.size() == 7) {
     day = day_of_key(std::string{key} + "-01");
+  } else if (unit == period_unit::year && key.size() == 4) {
+    day = day_of_key(std::string{key} + "0101");
+  } else if (unit == period_unit::quarter && key.size() == 7 && key.substr(4) >= "-Q1"
+             && key.substr(4) <= "-Q4") {
+    constexpr std::array first_dates{"0101", "0401", "0701", "1001"};
+    day = day_of_key(std::string{key.substr(0, 4)} + first_dates.at(key[6] - '1'));
   } else if (unit == period_unit::week && key.size() == 8 && digits_at(key, 6) == 2
              && day_of_key(std::string{key.substr(0, 4)} + "0104")) {
     const auto week = (key[6] - '0') * 10 + (key[7] - '0');
@@ -94,9 +117,9 @@ std::optional<day_window> parse_window(period_unit unit, std::string_view key) {
 
 std::optional<std::int64_t> first_day_of_value(std::string_view value) {
   for (const auto unit : window_units)
-    if (const auto window = parse_window(unit, value))
+    if (const auto window = parse_window(unit, value); window && unit != period_unit::year)
       return window->first;
-  // Ten digits are more often an ID than an hour.
+  // Four or ten digits are more often an ID than a year or an hour.
   return digits_at(value, 0) == 4 ? leading_day(value) : std::nullopt;
 }
 

@@ -180,6 +180,7 @@ std::unique_ptr<feature> make_plans(feature_context context);
 std::unique_ptr<feature> make_projects(feature_context context);
 std::unique_ptr<feature> make_push_plans(feature_context context);
 std::unique_ptr<feature> make_renames(feature_context context);
+std::unique_ptr<feature> make_windows(feature_context context);
 std::unique_ptr<feature> make_rollups(feature_context context);
 std::unique_ptr<feature> make_reruns(feature_context context);
 std::unique_ptr<feature> make_rules(feature_context context);

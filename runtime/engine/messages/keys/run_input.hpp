@@ -26,7 +26,7 @@ struct run_input {
   std::string signal{};
   model::signal_values params{}; ///< compared by `model::key_text`
   signal_conditions conditions{};
-  /// Of a rollup: the param whose date is from `first_day` to `last_day`.
+  /// Of a window: the param whose date is from `first_day` to `last_day`.
   std::string window_param{};
   std::int64_t first_day = 0;
   std::int64_t last_day = 0;
@@ -36,10 +36,12 @@ struct run_input {
   std::int64_t read_seq_id = 0;
   std::vector<step_read> reads{}; ///< of `wait_for`; the fields above are those of the first
 
+  bool is_whole() const { return params.empty() && window_param.empty(); }
+
   bool names_same_events(const run_input& other) const {
     return signal == other.signal && params == other.params && conditions == other.conditions
            && window_param == other.window_param && first_day == other.first_day
-           && is_trigger == other.is_trigger;
+           && last_day == other.last_day && is_trigger == other.is_trigger;
   }
 
   bool operator==(const run_input&) const = default;

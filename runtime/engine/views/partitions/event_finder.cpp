@@ -383,6 +383,23 @@ event_finder::id_list event_finder::ids_of_period(const std::string& signal,
   return ids;
 }
 
+/// Sorted.
+event_finder::id_list event_finder::ids_of_window(const run_input& input) {
+  const auto& param = input.window_param;
+  const auto period = period_of_param(scheme(input.signal), param);
+  if (!period || *period <= model::period_unit::day)
+    return ids_of_period(input.signal, param, {.first = input.first_day, .last = input.last_day},
+                         {});
+  id_list ids;
+  for (auto day = input.first_day; day <= input.last_day;
+       day = model::window_of_day(*period, day).last + 1)
+    for (const auto id :
+         ids_of_value(input.signal, param, {model::window_key(*period, day)}, index_entries_max))
+      ids.push_back(id);
+  std::ranges::sort(ids);
+  return ids;
+}
+
 /// Starts with the param that has few events, which is usually the time, and narrows those down by
 /// the index of the others.
 event_finder::id_list event_finder::candidate_ids(const run_input& partition, std::size_t count) {
@@ -392,8 +409,7 @@ event_finder::id_list event_finder::candidate_ids(const run_input& partition, st
   id_list ids;
   auto lead = params.end();
   if (!partition.window_param.empty()) {
-    ids = ids_of_period(signal, partition.window_param,
-                        {.first = partition.first_day, .last = partition.last_day}, {});
+    ids = ids_of_window(partition);
   } else if (params.empty()) {
     add_ids(signal, rows::signal_instances(signal, std::numeric_limits<std::int64_t>::max() - 1),
             count, ids);

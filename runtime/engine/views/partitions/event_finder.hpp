@@ -101,6 +101,7 @@ private:
                                  std::int64_t day);
   id_list ids_of_period(const std::string& signal, const std::string& param,
                         const model::day_window& days, const std::string& value);
+  id_list ids_of_window(const run_input& input);
   id_list candidate_ids(const run_input& partition, std::size_t count);
 
   reader& read_;

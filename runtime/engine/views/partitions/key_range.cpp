@@ -46,7 +46,8 @@ bool is_key_before(const std::string& left, const std::string& right) {
 }
 
 std::optional<model::day_window> days_of_value(std::string_view value) {
-  for (const auto unit : {model::period_unit::week, model::period_unit::month})
+  for (const auto unit :
+       {model::period_unit::week, model::period_unit::month, model::period_unit::quarter})
     if (const auto window = model::parse_window(unit, value))
       return window;
   const auto day = model::first_day_of_value(value);

@@ -5,6 +5,7 @@
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/signal/members.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/signals/input_mapping.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 
 #include <algorithm>
@@ -18,6 +19,8 @@ constexpr time_ms record_day_ms = 86'400'000;
 /// Bounds the stack. Keys are evaluated oldest first, so a chain of days does not get deep.
 constexpr int staleness_depth_max = 100;
 constexpr std::size_t stale_causes_max = 20;
+/// Of a whole input, the newest events whose producers are checked.
+constexpr std::size_t whole_input_events_max = 2000;
 /// How long an event may take to reach the record through its trigger.
 constexpr time_ms trigger_delay_max_ms = 10'000;
 
@@ -25,7 +28,7 @@ json::object stale_cause(const run_input& input, const partition_event& event) {
   json::object params;
   if (const auto* value = event.params.find(input.window_param))
     params[input.window_param] = model::to_json(*value);
-  for (const auto& [name, value] : input.params)
+  for (const auto& [name, value] : input.is_whole() ? event.params : input.params)
     params[name] = model::to_json(value);
   return {{"signal", text(input.signal)}, {"params", std::move(params)}, {"time", event.time}};
 }
@@ -54,6 +57,11 @@ std::string partition_identity(const partition_event& event, const std::set<std:
     if (const auto* value = event.params.find(name))
       partition.append(name).append(1, '\0').append(model::key_text(*value)).append(1, '\0');
   return partition;
+}
+
+bool accepts_partial_window(const model::signal_trigger& trigger, const std::string& signal) {
+  const model::input_mapping mapping{trigger, *trigger.definitions->find(signal)};
+  return mapping.allows_gaps() || mapping.is_so_far();
 }
 
 } // namespace
@@ -235,14 +243,40 @@ void key_states::drop_replaced(const std::string& signal, std::vector<partition_
   events = std::move(kept);
 }
 
-std::vector<partition_event> key_states::events_of(const run_input& input) {
+/// All keys of a consumer have the same, so they are read once.
+const std::vector<partition_event>& key_states::whole_input(const run_input& input) {
+  const auto [found, is_new] = whole_inputs_.try_emplace(
+    {input.signal, model::encode(run_input{.conditions = input.conditions})});
+  if (is_new) {
+    found->second = events_.find(input, whole_input_events_max);
+    drop_replaced(input.signal, found->second);
+  }
+  return found->second;
+}
+
+/// The current event of each partition.
+std::vector<partition_event> key_states::events_of(key_state& state, const run_input& input) {
   auto partition = input;
   if (input.is_trigger && std::ranges::any_of(input.params, [](const auto& param) {
         return model::day_of_key(model::key_text(param.second)).has_value();
       }))
     partition.conditions.erase_if(
       [](const auto& condition) { return model::is_last_hour(condition.first, condition.second); });
-  return events_.find(std::move(partition));
+  auto events = events_.find(std::move(partition));
+  check_rollup(state, input, events);
+  for (const auto& event : events)
+    check_listed(state, input, event);
+  drop_replaced(input.signal, events);
+  return events;
+}
+
+/// Null while the trigger is off.
+const model::signal_trigger* key_states::trigger_of(const key_state& state,
+                                                    const run_input& input) {
+  for (const auto& [uuid, trigger] : consumer_of(state.workflow_id).memory.triggers)
+    if (has_keys(trigger.definition) && trigger.definition.definitions->contains(input.signal))
+      return &trigger.definition;
+  return nullptr;
 }
 
 /// Removes the events that are none of the partitions of a rollup, and notes if it lacks some.
@@ -251,21 +285,36 @@ void key_states::check_rollup(key_state& state, const run_input& input,
   std::vector<std::string> bound;
   for (const auto& param : input.params)
     bound.push_back(param.first);
+  const auto* trigger = input.window_param.empty() ? nullptr : trigger_of(state, input);
   const engine::rollup members{events_.scheme(input.signal), bound, input.window_param,
-                               input.conditions};
-  if (!input.is_trigger || members.is_trivial())
+                               input.conditions, trigger ? trigger->calendar : std::nullopt};
+  if (!input.is_trigger)
     return;
+  if (members.is_trivial()) {
+    if (!events.empty() && events.front().is_withdrawal) {
+      state.partial_input = input.signal + " was withdrawn";
+      state.lacks_partitions = true;
+    }
+    return;
+  }
   std::set<rollup_member> found;
   std::erase_if(events, [&](const auto& event) {
     const auto member = members.member_of(event.params);
-    if (member)
+    const auto days = member ? members.days_of(*member) : std::nullopt;
+    if (member && !event.is_withdrawal && (!days || members.is_open(days->first)))
       found.insert(*member);
     return !member;
   });
-  const auto total = members.count({.first = input.first_day, .last = input.last_day});
-  if (total && found.size() < *total && state.partial_input.empty())
+  const auto total
+    = members.count(members.whole_periods({.first = input.first_day, .last = input.last_day}));
+  if (!total || found.size() >= *total)
+    return;
+  if (state.partial_input.empty())
     state.partial_input = input.signal + " has " + std::to_string(found.size()) + " of "
                           + std::to_string(*total);
+  state.lacks_partitions = state.lacks_partitions || !trigger
+                           || !accepts_partial_window(*trigger, input.signal)
+                           || state.record.offered.empty();
 }
 
 const key_states::consumer& key_states::consumer_of(const std::string& workflow_id) {
@@ -332,11 +381,10 @@ void key_states::evaluate_input(key_state& state, const run_input& input) {
     incomplete_ = true;
     return;
   }
-  auto events = events_of(input);
-  check_rollup(state, input, events);
-  for (const auto& event : events)
-    check_listed(state, input, event);
-  drop_replaced(input.signal, events);
+  const auto own = input.is_whole() ? std::vector<partition_event>{} : events_of(state, input);
+  const auto& events = input.is_whole() ? whole_input(input) : own;
+  if (input.is_whole() && !events.empty())
+    check_listed(state, input, events.front());
   const auto is_declared = !events_.scheme(input.signal).dimensions.empty();
   std::set<const key_state*> checked;
   for (const auto& event : events) {
@@ -410,7 +458,7 @@ const key_state& key_states::evaluate(entry& key) {
     if (input.read_time != 0)
       evaluate_input(state, input);
   --depth_;
-  state.expects_trigger = state.expects_trigger && state.partial_input.empty();
+  state.expects_trigger = state.expects_trigger && !state.lacks_partitions;
   return state;
 }
 

@@ -24,7 +24,8 @@ struct key_state {
   std::string partial_input{}; ///< the first rollup that lacks partitions: `raw has 2 of 24`
   std::string
     unlisted_signal{}; ///< its run could not get events of it, and the trigger is still off
-  bool expects_trigger = false; ///< an event that will start it is on its way
+  bool lacks_partitions = false; ///< its trigger waits for them
+  bool expects_trigger = false;  ///< an event that will start it is on its way
   /// A stale producer, or one of its own, is running; or its trigger has yet to read missed events.
   bool awaits_producers = false;
 
@@ -136,7 +137,9 @@ private:
   const key_state& evaluate(entry& key);
   void evaluate_past(key_state& state);
   void evaluate_input(key_state& state, const run_input& input);
-  std::vector<partition_event> events_of(const run_input& input);
+  std::vector<partition_event> events_of(key_state& state, const run_input& input);
+  const std::vector<partition_event>& whole_input(const run_input& input);
+  const model::signal_trigger* trigger_of(const key_state& state, const run_input& input);
   void check_rollup(key_state& state, const run_input& input, std::vector<partition_event>& events);
   void check_listed(key_state& state, const run_input& input, const partition_event& event);
   bool will_trigger(const key_state& state, const run_input& input, const partition_event& event);
@@ -155,6 +158,8 @@ private:
   std::map<std::tuple<std::string, std::int64_t, std::int64_t, std::size_t>, entry> earlier_runs_;
   std::map<std::string, announcer> announcers_;
   std::map<std::string, consumer> consumers_;
+  /// By signal and conditions.
+  std::map<std::pair<std::string, std::string>, std::vector<partition_event>> whole_inputs_;
   int depth_ = 0;
   bool incomplete_ = false;
 };

@@ -65,7 +65,7 @@ value_calendar::inferred(const std::set<std::string>& values,
   using enum model::period_unit;
   if (values.empty() || !days_of_value(*values.begin()))
     return std::nullopt;
-  for (const auto unit : {day, week, month, hour}) {
+  for (const auto unit : {day, week, month, quarter, hour}) {
     value_calendar calendar{cron::period_calendar{unit, cron::zone{}}};
     if (unit == hour)
       calendar.hour_example_ = *values.begin();
