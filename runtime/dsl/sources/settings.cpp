@@ -220,7 +220,7 @@ private:
 
   void check_location() {
     if (has("connection"))
-      return forbid("settle", "in a bucket, where a file appears only when it is complete");
+      return;
     require("path", " without connection");
     const auto* item = map_.value.find("path");
     if (item && item->value.kind == node_kind::scalar && !item->value.text.starts_with('/'))

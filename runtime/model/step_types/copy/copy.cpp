@@ -61,8 +61,22 @@ status check_location(const std::string& path, const param_map& location) {
   return unit{};
 }
 
+bool is_delta_table(const param_map& location) {
+  return text_entry(location, "format") == "delta";
+}
+
+bool uses_delta_table(const value_map& settings) {
+  return is_delta_table(entries_of(settings.find("from")))
+         || is_delta_table(entries_of(settings.find("to")));
+}
+
+std::uint64_t protocol_of_formats(const value_map& settings) {
+  return uses_delta_table(settings) ? settings_protocol_6 : 1;
+}
+
 status check_mode(const param_map& settings, const param_map& target) {
-  if (!settings.contains("mode") && !target.contains("path"))
+  const auto is_table = target.contains("table") || is_delta_table(target);
+  if (!settings.contains("mode") && (is_table || !target.contains("path")))
     return bad_request("copy.mode is required for a table or sheet: replace, append or merge");
   const auto mode = settings.contains("mode") ? text_entry(settings, "mode") : "replace";
   if (mode == "merge" && !settings.contains("key"))
@@ -75,9 +89,9 @@ status check_mode(const param_map& settings, const param_map& target) {
     return bad_request("copy.cursor.lookback copies rows again, so it requires mode merge");
   if ((mode == "append" || mode == "merge") && settings.contains("where"))
     return bad_request("copy.where applies only to mode replace");
-  if (settings.contains("where") && !target.contains("table") && !target.contains("partition_by"))
+  if (settings.contains("where") && !is_table && !target.contains("partition_by"))
     return bad_request("copy.where requires a table, or a directory with to.partition_by");
-  if (settings.contains("cursor") && (mode == "replace" || !target.contains("table")))
+  if (settings.contains("cursor") && (mode == "replace" || !is_table))
     return bad_request("copy.cursor requires a table as the target, and mode append or merge");
   return unit{};
 }
@@ -99,13 +113,17 @@ status validate(const step& definition) {
 }
 
 result<process_command> make_command(const command_inputs& in) {
-  return data_host_command(in, "tutti._data.copy.step:main", {"connections", "copy"});
+  std::vector<std::string_view> drivers{"connections", "copy"};
+  if (uses_delta_table(in.settings))
+    drivers.emplace_back("delta");
+  return data_host_command(in, "tutti._data.copy.step:main", drivers);
 }
 
 std::vector<param_spec> location_entries() {
   return {
     {.name = "connection",
-     .help = "The [connection](../guide/connections.md) to a database, S3, SFTP or Google Sheets",
+     .help = "The [connection](../guide/connections.md) to a database, an Iceberg catalog, S3, "
+             "SFTP or Google Sheets",
      .is_connection = true},
     {.name = "table", .help = "A table, as `NAME` or `SCHEMA.NAME`", .takes_dates = true},
     {.name = "path",
@@ -113,8 +131,8 @@ std::vector<param_spec> location_entries() {
              "directory or a glob",
      .takes_dates = true},
     {.name = "format",
-     .help = "The file's format. Default: by its extension",
-     .choices = {"csv", "jsonl", "parquet", "xlsx"}},
+     .help = "The file's format, or `delta` for a Delta table. Default: by its extension",
+     .choices = {"csv", "jsonl", "parquet", "xlsx", "delta"}},
     {.name = "spreadsheet", .help = "The id or URL of a Google spreadsheet"},
     {.name = "sheet", .help = "The sheet of a workbook or spreadsheet"},
     {.name = "delimiter", .help = "The field separator of a CSV file, such as `;` or `tab`"},
@@ -173,7 +191,7 @@ std::vector<param_spec> target_entries() {
   entries.push_back({.name = "partition_by",
                      .type = param_type::string_array,
                      .help = "Writes Parquet files into a subdirectory of `path` for each value of "
-                             "these columns",
+                             "these columns, or partitions a new Iceberg or Delta table",
                      .min_protocol = settings_protocol_5});
   return entries;
 }
@@ -323,7 +341,8 @@ descriptor describe() {
           .validate = validate,
           .make_command = make_command,
           .graceful_stop_ms = 30'000,
-          .pod = pod_support::executor};
+          .pod = pod_support::executor,
+          .protocol_of_values = protocol_of_formats};
 }
 
 } // namespace tutti::model::step_types::copy
