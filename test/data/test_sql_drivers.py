@@ -418,3 +418,19 @@ def test_a_param_follows_the_name_of_a_type(step, kind):
     params = {"day": "2026-01-05", "age": "2 hours", "n": -3 if kind == "duckdb" else "-3"}
     assert step.value("select date :day + interval :age + interval :n day as v", params) == "2026-01-02T02:00:00"
     assert "drop table" in str(step.failure("select date :day as v", {"day": AWKWARD}))
+
+
+@POSTGRESQL
+@pytest.mark.parametrize("transaction", [True, False])
+def test_a_server_may_reject_the_check_of_its_clients(step, monkeypatch, transaction):
+    query = "select current_setting('client_connection_check_interval') as period"
+    assert step(query, transaction=transaction)["period"][1] == "1s"
+    monkeypatch.setattr("tutti._data.drivers.postgresql._CLIENT_CHECK_MS", -1)  # The same SQLSTATE as on Windows.
+    assert step(query, transaction=transaction)["period"][1] == "0"
+
+
+@pytest.mark.parametrize("kind", ["duckdb"])
+def test_a_new_duckdb_file_names_the_option_for_older_readers(step, capsys):
+    step("create table a (n int)")
+    step("create table b (n int)")
+    assert capsys.readouterr().out.count("storage_compatibility_version") == 1

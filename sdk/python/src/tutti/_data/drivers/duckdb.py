@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Sequence
 from typing import Any
@@ -36,11 +37,16 @@ class Driver(Database):
         self._path = database_file.path_of(connection)
         self.namespace = f"duckdb://{self._path}"
         database_file.check_access(connection, self._path, read_only=read_only)
+        is_new = self._path != database_file.MEMORY and not os.path.exists(self._path)
         try:
             self.native = duckdb.connect(self._path, read_only=read_only and self._path != database_file.MEMORY,
                                          config=_DEFAULT_OPTIONS | connection.options)
         except duckdb.Error as error:
             raise connection.error(f"cannot open {self._path}: {error}", retryable=isinstance(error, _RETRYABLE_ERRORS)) from None
+        # An older format is no default, because it lacks types such as VARIANT.
+        if is_new and "storage_compatibility_version" not in connection.options and not duckdb.__version__.startswith("1."):
+            print(f"created {self._path}, which DuckDB 1 cannot open. For a file that it can, delete this one and give the connection "
+                  "the option storage_compatibility_version: v1.0.0")
 
     def execute(self, text: str, values: Sequence[Any] = ()) -> Result:
         description = self.native.execute(text, list(values)).description or []

@@ -31,6 +31,7 @@ _TYPES_READ_AS_TEXT = ("json", "jsonb", "interval")
 _PLATFORM_STATES = ("08", "40001", "40P01", "53300", "57P01", "57P02", "57P03")
 # Connection, rollback, resources, operator intervention, system; and a lock or an object that is in use.
 _RETRYABLE_STATES = ("08", "40", "53", "57", "58", "55P03", "55006", "25006")
+_CLIENT_CHECK_MS = 1000  # A server on Windows accepts only 0.
 _APPLICATION_NAME_BYTES_MAX = 63
 _TEXT_TYPE = 25
 _REJECTIONS = (psycopg.ProgrammingError, psycopg.DataError)
@@ -207,8 +208,15 @@ class Driver(Database):
         name = self.native.info.parameter_status("application_name") or ""
         self.execute(f"SET {scope} application_name = {self.literal(f'{name[:_APPLICATION_NAME_BYTES_MAX - len(tag) - 1]} {tag}')}")
         if self.native.info.server_version >= 140000:
-            self.execute(f"SET {scope} client_connection_check_interval = '1s'")
+            self._set_if_supported(f"SET {scope} client_connection_check_interval = {_CLIENT_CHECK_MS}", atomic=atomic)
         return True
+
+    def _set_if_supported(self, statement: str, *, atomic: bool) -> None:
+        try:
+            self.native.execute(f"SAVEPOINT tutti_set; {statement}; RELEASE tutti_set" if atomic else statement)
+        except (psycopg.errors.InvalidParameterValue, psycopg.errors.UndefinedObject, psycopg.errors.FeatureNotSupported):
+            if atomic:
+                self.native.execute("ROLLBACK TO tutti_set; RELEASE tutti_set")
 
     def end_session(self, tag: str) -> None:
         terminate = "select count(pg_terminate_backend(pid)) from pg_stat_activity where right(application_name, length($1)) = $1"
