@@ -104,6 +104,7 @@ class SheetsMock:
             return {"sheets": [{"data": [{"rowData": rows}]}]}
         return {"sheets": [{"properties": {"sheetId": number, "title": entry["title"], "hidden": entry["hidden"],
                                            "gridProperties": {"rowCount": entry["height"], "columnCount": entry["width"]}}}
+                           | ({"basicFilter": entry["filter"]} if "filter" in entry and "basicFilter" in query.get("fields", "") else {})
                            for number, entry in self.tabs.items()]}
 
     def _places(self, grid_range):
@@ -125,7 +126,13 @@ class SheetsMock:
             self.tabs[details["sheetId"]][{"ROWS": "height", "COLUMNS": "width"}[details["dimension"]]] += details["length"]
         elif name == "updateCells":
             self.tabs[details["range"]["sheetId"]]["cells"].clear()
+        elif name == "clearBasicFilter":
+            del self.tabs[details["sheetId"]]["filter"]
+        elif name == "setBasicFilter":
+            self.tabs[details["filter"]["range"].get("sheetId", 0)]["filter"] = details["filter"]
         elif name == "copyPaste":
+            if "filter" in self.tabs[details["destination"]["sheetId"]]:
+                raise Rejected("not supported on a range with a filtered out row")
             source, target = (self.tabs[details[side]["sheetId"]]["cells"] for side in ("source", "destination"))
             for origin, place in zip(self._places(details["source"]), self._places(details["destination"]), strict=True):
                 target[place] = (source.get(origin, (None, None))[0], target.get(place, (None, None))[1])

@@ -35,6 +35,14 @@ def test_append_and_merge_touch_only_their_cells(copy, google):
     assert google.values("Ana's")[2:] == [["Name", "Note", "ID"], ["a", "keep", 1], [None] * 3, ["B", "too", 2], ["c", None, 3], ["d", None, 4]]
 
 
+def test_a_filter_stays_and_covers_the_new_rows(copy, google):
+    hidden = {"filterSpecs": [{"columnIndex": 1, "filterCriteria": {"hiddenValues": ["old"]}}]}
+    google.tabs[0]["filter"] = {"range": {"endRowIndex": 2}, "sortSpecs": [{"sortOrder": "ASCENDING"}], **hidden}
+    copy(copy.file("id,name\n9,new\n1,a\n"), google.sheet, mode="merge", key=["id"])
+    assert google.values("Ana's")[1:] == [[9, "new", None], [1, "a", None]]
+    assert google.tabs[0]["filter"] == {"range": {"endRowIndex": 3}, **hidden}
+
+
 def test_limits_are_checked_before_anything_is_sent(copy, google):
     assert 'row 2, column "b"' in copy.error(copy.file("a,b\n1," + "x" * 50_001), google.sheet, mode="replace")
     google.tabs[1] = tab("Large", [], height=999_999, width=10)

@@ -70,7 +70,7 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> N
         raise
     report = tally.report(spreadsheet.url_of(target.id), Dataset(f"gsheets://{spreadsheet.id}", target.title))
     external_id.report(json.dumps({"tab": staging.id, "outputs": report.outputs}))
-    spreadsheet.update(requests)
+    spreadsheet.update(_with_filter_suspended(requests, target, spreadsheet.filters.get(target.id, {}), row_spans))
     report.write()
 
 
@@ -195,6 +195,18 @@ def _commit_requests(spreadsheet: Spreadsheet, staging: Tab, target: Tab, rows: 
                                 "destination": _range(target, row[1], row[2], column[1], column[2]), "pasteType": "PASTE_VALUES"}}
                  for row in rows for column in columns]
     return [*requests, {"deleteSheet": {"sheetId": staging.id}}]
+
+
+def _with_filter_suspended(requests: list[Request], target: Tab, basic_filter: Request, rows: list[Span]) -> list[Request]:
+    """Google rejects a paste into rows that a filter hides. The filter returns without its sort order, which would move rows."""
+    conditions = next(({name: basic_filter[name]} for name in ("filterSpecs", "criteria") if basic_filter.get(name)), None)
+    if not conditions:
+        return requests
+    cells = dict(basic_filter.get("range", {}))
+    if "endRowIndex" in cells:
+        cells["endRowIndex"] = max([cells["endRowIndex"], *(start + length for _, start, length in rows)])
+    extent = {"tableId": basic_filter["tableId"]} if "tableId" in basic_filter else {"range": cells}
+    return [{"clearBasicFilter": {"sheetId": target.id}}, *requests, {"setBasicFilter": {"filter": extent | conditions}}]
 
 
 def _date_formats(columns: Sequence[Column], target: Tab, rows: list[Span], column_spans: list[Span], *, skips_header: bool) -> list[Request]:

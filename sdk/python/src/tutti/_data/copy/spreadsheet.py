@@ -38,7 +38,9 @@ class Spreadsheet:
         self.location = location
         self.id, self._linked_tab = sheets_api.parse_spreadsheet(location.spreadsheet)
         self._client = sheets_api.Client(connection.load(location.connection_variable))
-        properties = [sheet["properties"] for sheet in self._client.call("GET", self.id, {"fields": "sheets.properties"})["sheets"]]
+        sheets = self._client.call("GET", self.id, {"fields": "sheets(properties,basicFilter)"})["sheets"]
+        properties = [sheet["properties"] for sheet in sheets]
+        self.filters = {sheet["properties"].get("sheetId", 0): sheet.get("basicFilter", {}) for sheet in sheets}
         self.tabs = [Tab(entry.get("sheetId", 0), entry["title"], entry["gridProperties"]["rowCount"], entry["gridProperties"]["columnCount"],
                          entry.get("hidden", False)) for entry in properties if "gridProperties" in entry]
 
