@@ -11,6 +11,7 @@ from tutti._data.connection import Connection
 from tutti._data.drivers import require
 
 _RETRYABLE_STATUSES = (408, 409, 412, 429)
+_ENCRYPTION_OPTIONS = {"server_side_encryption": "ServerSideEncryption", "kms_key_id": "SSEKMSKeyId"}
 
 
 def client(connection: Connection) -> Any:
@@ -21,7 +22,9 @@ def client(connection: Connection) -> Any:
 
 def aws_client(connection: Connection, service: str) -> Any:
     """A boto3 client. It uses the node's own credentials only if the connection says so."""
-    connection.check_options("endpoint", "region", "access_key", "secret_key", "session_token", "instance_credentials", "anonymous")
+    connection.check_options("endpoint", "region", "access_key", "secret_key", "session_token", "instance_credentials", "anonymous",
+                             *(_ENCRYPTION_OPTIONS if service == "s3" else ()))
+    encryption(connection)
     options = connection.options
     has_keys = bool(options.get("access_key") and options.get("secret_key"))
     if [has_keys, options.get("instance_credentials") is True, options.get("anonymous") is True].count(True) != 1:
@@ -39,6 +42,16 @@ def aws_client(connection: Connection, service: str) -> Any:
                                               config=settings, **keys)
     except ValueError as error:
         raise connection.error(str(error)) from None
+
+
+def encryption(connection: Connection) -> dict[str, str]:
+    """Arguments for each request that creates an object."""
+    method = connection.options.get("server_side_encryption", "AES256")
+    if method not in ("AES256", "aws:kms", "aws:kms:dsse"):
+        raise connection.error("server_side_encryption must be AES256, aws:kms or aws:kms:dsse")
+    if "kms_key_id" in connection.options and method == "AES256":
+        raise connection.error("kms_key_id requires server_side_encryption: aws:kms or aws:kms:dsse")
+    return {argument: str(connection.options[name]) for name, argument in _ENCRYPTION_OPTIONS.items() if name in connection.options}
 
 
 def root_of(connection: Connection) -> tuple[str, str]:

@@ -212,12 +212,12 @@ class S3File:
         return contextlib.nullcontext()
 
     def publish(self, path: str) -> None:
-        size = os.path.getsize(path)
+        size, encryption = os.path.getsize(path), s3.encryption(self._connection)
         with s3.translated_errors(self._connection, f"write {self.name}"), self._noting_rejection(), open(path, "rb") as file:
             if size <= _PART_BYTES:
-                self._client.put_object(Body=file, **self._address, **self._condition)
+                self._client.put_object(Body=file, **self._address, **encryption, **self._condition)
                 return
-            upload = {"UploadId": self._client.create_multipart_upload(**self._address)["UploadId"], **self._address}
+            upload = {"UploadId": self._client.create_multipart_upload(**self._address, **encryption)["UploadId"], **self._address}
             try:
                 parts: list[dict[str, Any]] = []
                 while part := file.read(max(_PART_BYTES, size // _PARTS_MAX + 1)):
