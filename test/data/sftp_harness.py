@@ -11,7 +11,7 @@ import tempfile
 import paramiko
 import pytest
 from cryptography.hazmat.primitives import serialization
-from cryptography.hazmat.primitives.asymmetric import ec, ed25519
+from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from harness import PATIENCE, ROOT, eventually, free_address
 
 INSTALLATION = (ROOT / "build/openssh").resolve()
@@ -25,7 +25,7 @@ def key_pair(key=None):
 
 
 class Sftp:
-    def __init__(self):
+    def __init__(self, *extra_settings, has_rsa_keys=False):
         if not (INSTALLATION / "usr/sbin/sshd").exists():
             pytest.skip("OpenSSH is not installed; run tools/dev/setup --tests")
         # As root, the server would need its own account and directory. Another user may not reach pytest's directories or the checkout.
@@ -35,13 +35,14 @@ class Sftp:
         account = pwd.getpwnam("nobody") if os.geteuid() == 0 else pwd.getpwuid(os.geteuid())
         installation = shutil.copytree(INSTALLATION, self.directory / "installation", symlinks=True, ignore=shutil.ignore_patterns("share", "etc"))
         self.port = int(free_address().rpartition(":")[2])
-        self.private_key, public_key = key_pair()
+        self.private_key, public_key = key_pair(rsa.generate_private_key(65537, 2048) if has_rsa_keys else None)
         hosts = {"ed25519": key_pair(), "ecdsa": key_pair(ec.generate_private_key(ec.SECP256R1()))}
+        hosts |= {"rsa": key_pair(rsa.generate_private_key(65537, 2048))} if has_rsa_keys else {}
         self.host_keys = {name: pair[1] for name, pair in hosts.items()}
         self.fingerprint = paramiko.PKey.from_type_string("ssh-ed25519", paramiko.PublicBlob.from_string(hosts["ed25519"][1]).key_blob).fingerprint
         settings = [f"ListenAddress 127.0.0.1:{self.port}", *(f"HostKey {self.directory}/{name}" for name in hosts), "PidFile none", "StrictModes no",
                     f"AuthorizedKeysFile {self.directory}/authorized", "PasswordAuthentication no", "KbdInteractiveAuthentication no",
-                    "DisableForwarding yes", "Subsystem sftp internal-sftp", "ForceCommand internal-sftp"]
+                    "DisableForwarding yes", "Subsystem sftp internal-sftp", "ForceCommand internal-sftp", *extra_settings]
         for name, text in {"config": "\n".join(settings), "authorized": public_key, **{name: pair[0] for name, pair in hosts.items()}}.items():
             (self.directory / name).write_text(text + "\n")
             (self.directory / name).chmod(0o600)

@@ -3,6 +3,7 @@
 import datetime
 import decimal
 import gzip
+import os
 
 import duckdb
 import paramiko
@@ -12,12 +13,14 @@ import pytest
 from harness import free_address
 from minio_harness import ACCESS_KEY, SECRET_KEY
 from sftp_harness import Sftp, key_pair
+from source_harness import Poller
 
 from tutti._data import s3
 from tutti._data.connection import Connection
 from tutti._data.copy import sftp as sftp_store
 from tutti._data.copy import storage
 from tutti._data.errors import DataError
+from tutti._data.sources import files as files_source
 
 DAYS = "day,id,total\n2026-01-01,1,1.5\n2026-01-02,2,2.5\n2026-01-02,3,3.5\n"
 
@@ -177,6 +180,33 @@ def test_sftp_replaces_and_appends(copy, sftp):
     assert {path.name: path.read_text() for path in (sftp.root / "out").iterdir()} == {"a b.csv": "id\n1\n2\n"}
     assert "below the connection" in copy.error(target | {"path": "../config.csv"}, preview=True)
     assert "does not exist" in copy.error(target | {"path": "missing.csv"}, preview=True)
+
+
+def test_sftp_uses_sha1_only_if_the_connection_allows_it(request):
+    old = Sftp("KexAlgorithms diffie-hellman-group14-sha1", "HostKeyAlgorithms ssh-rsa", "PubkeyAcceptedAlgorithms ssh-rsa", has_rsa_keys=True)
+    request.addfinalizer(old.stop)
+    assert sftp_store.check(Connection(**old.connection(host_key=old.host_keys["rsa"], allow_sha1=True))) == f"listed {old.url}"
+    with pytest.raises(DataError, match="is not in host_key"):
+        sftp_store.check(Connection(**old.connection(host_key=old.fingerprint, allow_sha1=True)))
+    with pytest.raises(DataError, match="set allow_sha1"):
+        sftp_store.check(Connection(**old.connection(host_key=old.host_keys["rsa"])))
+
+
+def test_a_source_finds_the_files_on_sftp_for_a_copy(copy, sftp):
+    root, settings = sftp.root / "watched", {"path": "watched", "pattern": "**/{day}.csv"}
+    with pytest.raises(DataError, match="does not exist"):
+        Poller(files_source.run, settings, sftp.connection()).drain()
+    write(root, {"a/1.csv": "id\n1\n", "a/.2.csv": "", "a/3.txt": ""})
+    (root / "a/up").symlink_to("..")
+    (root / "a/broken.csv").symlink_to("nothing")
+    poller = Poller(files_source.run, settings, sftp.connection())
+    assert poller.drain() == []  # The upload may not be complete.
+    for number in (1, 22):
+        write(root, {"a/1.csv": f"id\n{number}\n"})
+        os.utime(root / "a/1.csv", (1000, 1000))  # Clients can keep the time of the original.
+        (event,) = poller.drain()
+        assert (event["day"], ids(copy, {"connection": sftp.connection(), "path": event["path"]})) == ("1", [number])
+    assert poller.drain() == []
 
 
 def test_sftp_verifies_the_host_key_and_classifies_errors(sftp):

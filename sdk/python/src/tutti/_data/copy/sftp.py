@@ -31,7 +31,7 @@ def _fingerprint(key: bytes) -> str:
     return "SHA256:" + base64.b64encode(hashlib.sha256(key).digest()).decode().rstrip("=")
 
 
-def _host_key_options(link: Connection, paramiko: Any) -> dict[str, Any]:
+def _host_key_options(link: Connection, paramiko: Any, transport: Any) -> dict[str, Any]:
     text = str(link.options.get("host_key", ""))
     keys, fingerprints = _KEY.findall(text), _FINGERPRINT.findall(text)
     if not keys and not fingerprints:
@@ -44,13 +44,13 @@ def _host_key_options(link: Connection, paramiko: Any) -> dict[str, Any]:
 
     # A server has keys of several types, and would otherwise present one that the connection does not list.
     types = {name for name, _ in keys} | ({"rsa-sha2-256", "rsa-sha2-512"} if any(name == "ssh-rsa" for name, _ in keys) else set())
-    unlisted = [] if fingerprints else [name for name in paramiko.Transport._preferred_keys if name not in types]
+    unlisted = [] if fingerprints else [name for name in transport._preferred_keys if name not in types]
     policy = type("HostKeyPolicy", (paramiko.MissingHostKeyPolicy,), {"missing_host_key": verify})
-    return {"host_key_policy": policy(), "disabled_algorithms": {"keys": unlisted}}
+    return {"host_key_policy": policy(), "disabled_algorithms": {"keys": unlisted}, "transport_factory": transport}
 
 
-def _private_key(link: Connection, paramiko: Any) -> Any:
-    for kind in (paramiko.Ed25519Key, paramiko.ECDSAKey, paramiko.RSAKey):
+def _private_key(link: Connection, paramiko: Any, rsa_key: Any) -> Any:
+    for kind in (paramiko.Ed25519Key, paramiko.ECDSAKey, rsa_key):
         with contextlib.suppress(paramiko.SSHException, ValueError, IndexError):
             return kind.from_private_key(io.StringIO(str(link.options["private_key"]).strip() + "\n"), link.options.get("passphrase"))
     raise link.error("private_key is not an Ed25519, ECDSA or RSA key, or its passphrase is missing or wrong")
@@ -58,7 +58,9 @@ def _private_key(link: Connection, paramiko: Any) -> Any:
 
 class SftpStore:
     def __init__(self, link: Connection) -> None:
-        link.check_options("host_key", "password", "private_key", "passphrase")
+        link.check_options("host_key", "password", "private_key", "passphrase", "allow_sha1")
+        if not isinstance(link.options.get("allow_sha1", False), bool):
+            raise link.error("allow_sha1 must be true or false")
         self._connection = link
         self._real_paths: dict[str, str] = {}
         self._paramiko = require("paramiko", "sftp")
@@ -67,8 +69,10 @@ class SftpStore:
         if not url.hostname or not url.username or url.query or not (link.options.get("password") or link.options.get("private_key")):
             raise link.error("it needs a URL such as sftp://USER@HOST/DIRECTORY, and a password or a private_key")
         self._namespace = f"sftp://{url.netloc.rpartition('@')[2]}"
+        algorithms = require("tutti._data.copy.sftp_sha1", "sftp") if link.options.get("allow_sha1") else self._paramiko
         login = {"username": urllib.parse.unquote(url.username), "password": link.options.get("password") and str(link.options["password"]),
-                 "pkey": _private_key(link, self._paramiko) if link.options.get("private_key") else None, **_host_key_options(link, self._paramiko)}
+                 "pkey": _private_key(link, self._paramiko, algorithms.RSAKey) if link.options.get("private_key") else None,
+                 **_host_key_options(link, self._paramiko, algorithms.Transport)}
         with self.translated_errors(f"log in to {self._namespace}"):
             self.system = require("fsspec.implementations.sftp", "sftp").SFTPFileSystem(
                 url.hostname, port=url.port or 22, allow_agent=False, look_for_keys=False, timeout=_TIMEOUT_SECONDS,
@@ -77,11 +81,17 @@ class SftpStore:
             self.system.client.get_transport().set_keepalive(_TIMEOUT_SECONDS)
             self.root: str = posixpath.normpath(urllib.parse.unquote(url.path) or self.system.ftp.normalize("."))
 
+    def close(self) -> None:
+        self.system.client.close()
+
     @contextlib.contextmanager
     def translated_errors(self, action: str) -> Iterator[None]:
         try:
             yield
-        except (self._paramiko.AuthenticationException, self._paramiko.ssh_exception.IncompatiblePeer, PermissionError) as error:
+        except self._paramiko.ssh_exception.IncompatiblePeer as error:
+            advice = "" if self._connection.options.get("allow_sha1") else ". If the server has only SHA-1 algorithms, set allow_sha1: true"
+            raise self._connection.error(f"cannot {action}: {error}{advice}") from None
+        except (self._paramiko.AuthenticationException, PermissionError) as error:
             raise self._connection.error(f"cannot {action}: {error}") from None
         except (self._paramiko.SSHException, EOFError, OSError) as error:
             transport = self.system.client.get_transport() if hasattr(self, "system") else None

@@ -1,4 +1,4 @@
-"""New and changed files in a directory or a bucket.
+"""New and changed files in a bucket, or in a directory of the node or of an SFTP server.
 
 In a directory, times say little: `chmod` changes them, and moving a directory does not. So the source remembers the ID of each file that it has
 seen, and only its first listing goes by time. A bucket, a source with `lookback` and a very large directory have a time window instead.
@@ -9,6 +9,7 @@ pages; without them, `floor` and `slots` are the time window.
 
 from __future__ import annotations
 
+import contextlib
 import itertools
 import os
 import time
@@ -19,11 +20,12 @@ from tutti._data import datasets, s3
 from tutti._data.errors import DataError
 from tutti._data.sources import time_window
 from tutti._data.sources.check import Check, Findings, digest
-from tutti._data.sources.listing import File, Selection, list_bucket, list_directory
+from tutti._data.sources.listing import File, Selection, list_bucket, list_directory, list_sftp
 from tutti._data.sources.seen import SEEN_MAX, load_seen, store_seen
 
 _DEFAULT_LOOKBACK_MS = 24 * 3600 * 1000
 _DEFAULT_SETTLE_MS = 5000
+_DEFAULT_SFTP_SETTLE_MS = 60_000  # An upload can stall, and the server has its own clock.
 _FILES_MAX = 1_000_000
 # So many files that are gone stay in the pages, in case they come back.
 _VANISHED_KEPT = 50_000
@@ -40,6 +42,17 @@ def run(check: Check) -> Findings:
         report_new_files(check, list_directory(root, selection), findings, max(0, check.start_ms() - _TICK_MS),
                          now_ms - check.settings.get("settle_ms", _DEFAULT_SETTLE_MS))
         findings.dataset["name"] = datasets.at_location(root).name  # The cursor has the path as it is written, with its links.
+    elif check.connection.kind == "sftp":
+        from tutti._data.copy.sftp import SftpStore
+
+        root = check.settings.get("path", "")
+        with contextlib.closing(SftpStore(check.connection)) as store:
+            dataset = store.describe(root)[1]
+            findings = Findings(check, dataset.namespace, dataset.name, has_backlog=True)
+            report_new_files(check, list_sftp(store, root, selection), findings, check.start_ms() // 1000 * 1000,
+                             now_ms - check.settings.get("settle_ms", _DEFAULT_SFTP_SETTLE_MS))
+    elif "settle_ms" in check.settings:
+        raise DataError("settle has no effect in a bucket, where a file appears only when it is complete; remove it")
     else:
         bucket, prefix = s3.locate_directory(check.connection_of_kind("s3"), check.settings.get("path", ""))
         findings = Findings(check, f"s3://{bucket}", prefix.rstrip("/") or "/", has_backlog=True)
@@ -60,7 +73,8 @@ def report_new_files(check: Check, listing: Iterator[File], findings: Findings, 
     seen = load_seen(check)
     is_unseen = _unseen_test(cursor, selection, seen) if cursor.get("seen") else None
 
-    may_remember = check.pages is not None and check.connection is None and "lookback_ms" not in check.settings
+    is_directory = check.connection is None or check.connection.kind == "sftp"
+    may_remember = check.pages is not None and is_directory and "lookback_ms" not in check.settings
     files = list(itertools.islice(listing, SEEN_MAX + 1)) if may_remember and cursor.get("seen", True) else []
     remembers = may_remember and cursor.get("seen", True) and len(files) <= SEEN_MAX
     if not remembers:
@@ -68,7 +82,7 @@ def report_new_files(check: Check, listing: Iterator[File], findings: Findings, 
         files = _limited(file for file in itertools.chain(files, listing) if file.time_ms >= floor or (is_unseen and is_unseen(file)))
 
     new = sorted(filter(is_unseen, files), key=lambda file: file[:2]) if is_unseen else time_window.unreported(files, cursor, lookback_ms)
-    left = _report(new, findings, None if check.connection else now_ms)
+    left = _report(new, findings, now_ms if is_directory else None)
 
     findings.cursor = {"selection": selection, "start": cursor["start"]}
     if remembers:

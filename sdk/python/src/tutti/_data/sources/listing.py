@@ -1,17 +1,21 @@
-"""Lists the files of a directory or a bucket that a source selects."""
+"""Lists the files of a directory, a bucket or an SFTP server that a source selects."""
 
 from __future__ import annotations
 
+import contextlib
 import errno
 import os
 import stat
 from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from tutti._data import database_file, s3
 from tutti._data.errors import DataError
 from tutti._data.sources.check import Check, Param
 from tutti._data.sources.pattern import Pattern
+
+if TYPE_CHECKING:
+    from tutti._data.copy.sftp import SftpStore
 
 # Where the committers of Hadoop and Spark write files before they rename them.
 _STAGING_DIRECTORY = "_temporary/"
@@ -94,6 +98,36 @@ def _regular_file_status(entry: os.DirEntry[str]) -> os.stat_result | None:
             return None
         raise
     return status if stat.S_ISREG(status.st_mode) else None
+
+
+def list_sftp(store: SftpStore, root: str, selection: Selection) -> Iterator[File]:
+    """The `path` of a file is relative to the connection, as a Copy step takes it."""
+    directories = [selection.pattern.prefix[:selection.pattern.prefix.rfind("/") + 1]]
+    with store.translated_errors(f"list {store.describe(root)[0]}"):
+        if (store.info(store.absolute(root)) or {}).get("type") != "directory":
+            raise DataError(f"the directory {store.describe(root)[0]} does not exist")
+        while directories:
+            directory = directories.pop()
+            for name, status in _sftp_entries(store.system.ftp, store.absolute(f"{root}/{directory}"), selection.pattern):
+                key = directory + name
+                if stat.S_ISDIR(status.st_mode) and selection.may_be_below(key):
+                    directories.append(f"{key}/")
+                elif stat.S_ISREG(status.st_mode) and (captures := selection.match(key)) is not None:
+                    path, etag = os.path.join(root, key), f"{status.st_size}-{status.st_mtime}"
+                    yield File(status.st_mtime * 1000, f"{store.describe(path)[0]} {etag}",
+                               {"key": key, "path": path, "size": status.st_size, "etag": etag, **captures})
+
+
+def _sftp_entries(client: Any, directory: str, pattern: Pattern) -> Iterator[tuple[str, Any]]:
+    """With the rules of `list_directory` for hidden files and symbolic links."""
+    with contextlib.suppress(FileNotFoundError):
+        for entry in client.listdir_attr(directory):
+            if entry.filename.startswith(".") and not pattern.names_hidden_files:
+                continue
+            with contextlib.suppress(FileNotFoundError):
+                status = client.stat(f"{directory}/{entry.filename}") if stat.S_ISLNK(entry.st_mode) else entry
+                if status is entry or pattern.depth is not None or not stat.S_ISDIR(status.st_mode):
+                    yield entry.filename, status
 
 
 def list_bucket(check: Check, bucket: str, prefix: str, selection: Selection) -> Iterator[File]:
