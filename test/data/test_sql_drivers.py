@@ -424,13 +424,13 @@ def test_a_param_follows_the_name_of_a_type(step, kind):
 @pytest.mark.parametrize("transaction", [True, False])
 def test_a_server_may_reject_the_check_of_its_clients(step, monkeypatch, transaction):
     query = "select current_setting('client_connection_check_interval') as period"
-    assert step(query, transaction=transaction)["period"][1] == "1s"
+    assert step(query, transaction=transaction)["period"][1] == ["1s"]
     monkeypatch.setattr("tutti._data.drivers.postgresql._CLIENT_CHECK_MS", -1)  # The same SQLSTATE as on Windows.
-    assert step(query, transaction=transaction)["period"][1] == "0"
+    assert step(query, transaction=transaction)["period"][1] == ["0"]
 
 
 @pytest.mark.parametrize("kind", ["duckdb"])
-def test_a_new_duckdb_file_names_the_option_for_older_readers(step, capsys):
+def test_a_new_duckdb_file_names_the_option_for_older_readers(capsys, step):
     step("create table a (n int)")
     step("create table b (n int)")
     assert capsys.readouterr().out.count("storage_compatibility_version") == 1

@@ -45,7 +45,7 @@ class Driver(Database):
             raise connection.error(f"cannot open {self._path}: {error}", retryable=isinstance(error, _RETRYABLE_ERRORS)) from None
         # An older format is no default, because it lacks types such as VARIANT.
         if is_new and "storage_compatibility_version" not in connection.options and not duckdb.__version__.startswith("1."):
-            print(f"created {self._path}, which DuckDB 1 cannot open. For a file that it can, delete this one and give the connection "
+            print(f"created {self._path}, which DuckDB 1 cannot open. For new files that it can, give the connection "
                   "the option storage_compatibility_version: v1.0.0")
 
     def execute(self, text: str, values: Sequence[Any] = ()) -> Result:
