@@ -42,9 +42,12 @@ def run_duckdb(statement: str, database: str = ":memory:") -> tuple[float, str]:
 
 
 def run_host(source: dict[str, Any], connection: dict[str, Any] | None) -> tuple[float, float]:
+    return run_step({"from": source, "to": {"path": "step.parquet"}}, {"TUTTI_CONNECTION_FROM": connection})
+
+
+def run_step(settings: dict[str, Any], connections: dict[str, Any]) -> tuple[float, float]:
     """CPU seconds, and the peak resident memory in MB."""
-    settings = {"from": source, "to": {"path": "step.parquet"}}
-    host = Host(pathlib.Path.cwd(), "tutti._data.copy.step:main", {"copy": settings}, {"TUTTI_CONNECTION_FROM": connection}).start()
+    host = Host(pathlib.Path.cwd(), "tutti._data.copy.step:main", {"copy": settings}, connections).start()
     while not (ended := os.wait4(host.process.pid, os.WNOHANG))[0]:
         time.sleep(0.05)
     if ended[1]:

@@ -15,6 +15,7 @@ from tutti._data.report import Report
 CHECKS = dict.fromkeys(drivers.NOT_DATABASES, f"{__name__}:check_port")
 CHECKS |= dict.fromkeys(("spark", "sc"), "tutti._data.spark.target:check")
 CHECKS |= {"s3": "tutti._data.s3:check", "gsheets": "tutti._data.copy.sheets_api:check", "sftp": "tutti._data.copy.sftp:check"}
+CHECKS |= {"iceberg": "tutti._data.lakes:check_iceberg"}
 DEFAULT_PORTS = {"http": 80, "https": 443}
 TIMEOUT_SECONDS = 10
 

@@ -69,7 +69,7 @@ def _value(name: str, text: str, file: str, settings: Settings, now: datetime.da
     call = _FILE_NAME.fullmatch(text)
     if not call:
         raise DataError(f'copy.add_columns has the unknown function {text} for "{name}"; use file_name(), now() or a constant')
-    if not settings.source.path:
+    if not settings.source.path or settings.source.is_table:
         raise DataError(f'copy.add_columns has {text} for "{name}", but the source is not a file')
     pattern = call[1].strip(" '\"") or "*"
     if pattern.count("*") != 1:

@@ -9,6 +9,7 @@ import decimal
 import itertools
 import json
 import math
+import uuid
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, TypeAlias
 
@@ -151,6 +152,11 @@ def without_zone(array: Array) -> Array:
     return array.view(pa.timestamp(array.type.unit)) if _types.is_timestamp(array.type) else pc.replace_substring(array, "+00:00", "")
 
 
+def without_extension(array: Array) -> Array:
+    """Arrow cannot sort or join a type such as UUID."""
+    return array.cast(array.type.storage_type) if isinstance(array.type, pa.BaseExtensionType) else array
+
+
 def with_parts(changes: Sequence[Callable[[Array], Array] | None], array: Array) -> Array:
     """Changes the fields of structs, the keys and values of maps, or the elements of lists."""
     array = pa.concat_arrays([array])  # Arrow cannot rebuild a slice.
@@ -246,6 +252,8 @@ def typed_if_possible(array: Array, kind: Any) -> Array:
 
 
 def _from_text(text: Array, kind: Any) -> Array:
+    if getattr(kind, "extension_name", "") == "arrow.uuid":
+        return pa.array([None if value is None else uuid.UUID(value).bytes for value in text.to_pylist()], kind)
     if is_binary(kind):
         return pa.array([value and bytes.fromhex(value[2:]) for value in text.to_pylist()], kind)
     if _types.is_time(kind):
@@ -260,9 +268,19 @@ def _from_text(text: Array, kind: Any) -> Array:
     return text.cast(kind)
 
 
+def _unrounded(text: Array, kind: Any) -> Array:
+    """The limits of a column do not cover its parts."""
+    array = to_type(text, kind)
+    if kind == pa.float32():
+        exact, stored, shown = (form.cast(pa.float64()) for form in (text, array, to_text(array)))
+        if pc.and_(pc.is_finite(exact), pc.and_(pc.not_equal(exact, stored), pc.not_equal(exact, shown))).true_count:
+            raise ValueError("a number would be rounded")
+    return array
+
+
 def _from_json(values: list[Any], kind: Any) -> Array:
     if not _types.is_nested(kind):
-        return to_type(strings([value if value is None or isinstance(value, str) else json_text(value) for value in values]), kind)
+        return _unrounded(strings([value if value is None or isinstance(value, str) else json_text(value) for value in values]), kind)
     nulls = pa.array([value is None for value in values], pa.bool_())
     if _types.is_struct(kind):
         names = {field.name for field in kind}

@@ -9,7 +9,7 @@ from typing import Any
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tutti._data.copy.arrays import is_binary, to_text
+from tutti._data.copy.arrays import is_binary, to_text, without_extension
 from tutti._data.copy.limits import second_digits
 from tutti._data.copy.rows import Batch, Column, Rows, arrow_type_of, cast, first_true, quoted, spool
 
@@ -87,7 +87,8 @@ def tables(batches: Iterable[Any], size_bytes: int) -> Iterator[Any]:
 def reject_repeated_keys(rows: Rows, key: Sequence[int]) -> None:
     """Of checked rows. It holds their keys in memory."""
     names = [str(index) for index in key]
-    parts = [pa.record_batch([*batch.select(key).arrays, pa.array(batch.row_numbers, pa.int64())], [*names, "row"]) for batch in rows.batches()]
+    parts = [pa.record_batch([*map(without_extension, batch.select(key).arrays), pa.array(batch.row_numbers, pa.int64())], [*names, "row"])
+             for batch in rows.batches()]
     if sum(map(len, parts)) < 2:
         return
     keys = pa.Table.from_batches(parts).sort_by([(name, "ascending") for name in names])

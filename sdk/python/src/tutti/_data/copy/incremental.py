@@ -25,6 +25,8 @@ from tutti._data.copy.arrays import strings, to_text, to_type
 from tutti._data.copy.databases.cursor_store import CursorStore, Move, Position
 from tutti._data.copy.databases.query import Floor
 from tutti._data.copy.databases.tables import open_table
+from tutti._data.copy.lakes.tables import is_lake_table
+from tutti._data.copy.lakes.target import look_up_cursors
 from tutti._data.copy.rows import ORDERED_TYPES, TYPED, Array, Batch, Column, Rows, cast, find_name, first_true, quoted, records_of, spool
 from tutti._data.copy.settings import Cursor, Location, Settings
 from tutti._data.errors import DataError
@@ -47,10 +49,10 @@ class Increment:
         if self._before and find_name(cursor.column, [self._before.column_name]) is None:
             raise DataError(f'the cursor {self._name} is on the column "{self._before.column_name}"; set copy.cursor.reset for one run to change it')
         # A merge of another table repeats no row, but a path or a query may differ only in a date.
-        may_start = self._stored or cursor.name or cursor.reset or (settings.source.table and settings.mode == "merge")
+        may_start = self._stored or cursor.name or cursor.reset or (settings.source.is_table and settings.mode == "merge")
         if positions and table_exists and not may_start:
             names = " and ".join(f'"{position.cursor_name}"' for position in positions[:10])
-            raise DataError(f"the table {target.table} has the cursor {names}, but the source of this step is another one. Set "
+            raise DataError(f"the table {target.table or target.path} has the cursor {names}, but the source of this step is another one. Set "
                             "copy.cursor.name to that name to continue from it, or to a new name to start again")
         self.value = self._before.cursor_value if self._before else cursor.start
 
@@ -100,7 +102,7 @@ class Increment:
         highest = None
         seen: list[str] = []
         late_row = None  # The first new one with the value at which the cursor stands.
-        is_file = not (source.location.table or source.location.query)
+        is_file = not (source.location.is_table or source.location.query)
         has_old_rows = not is_file  # A file may hold only the latest delivery.
 
         def new_rows() -> Iterator[Batch]:
@@ -234,6 +236,8 @@ def _default_name(settings: Settings) -> str:
 
 def _look_up(target: Location, name: str, *, checks_renaming: bool) -> tuple[list[Position], bool]:
     """The cursors of the target, and whether it exists."""
+    if is_lake_table(target):
+        return look_up_cursors(target)
     link = connection.load(target.connection_variable)
     if link.kind in ("duckdb", "sqlite") and not os.path.exists(database_file.path_of(link)):
         return [], False

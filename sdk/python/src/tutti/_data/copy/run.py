@@ -14,6 +14,9 @@ from tutti._data.copy.databases import source as database_source
 from tutti._data.copy.databases import target as database_target
 from tutti._data.copy.databases.query import Floor
 from tutti._data.copy.incremental import Increment
+from tutti._data.copy.lakes import source as lake_source
+from tutti._data.copy.lakes import target as lake_target
+from tutti._data.copy.lakes.tables import is_lake_table
 from tutti._data.copy.plan import Plan
 from tutti._data.copy.rows import Rows
 from tutti._data.copy.settings import Cursor, Location, Settings
@@ -44,12 +47,18 @@ def run(settings: Settings, params: dict[str, Any]) -> None:
 
 def _module_of(target: Location) -> ModuleType:
     """It has the functions `write`, `preview`, `finish_earlier_attempt` and `cancel`."""
+    if is_lake_table(target):
+        return lake_target
+    if target.table and target.partition_by:
+        raise DataError("copy.to.partition_by does not apply to a table in a database")
     return database_target if target.table else sheets if target.spreadsheet else partitions if target.partition_by else files
 
 
 def _read(settings: Settings, limit: int | None, floor: Floor | None = None) -> tuple[Rows, list[Dataset]]:
     location = settings.source
-    if not location.path and not location.spreadsheet:
+    if is_lake_table(location):
+        rows, sources = lake_source.read(location, limit, floor)
+    elif not location.path and not location.spreadsheet:
         rows, sources = database_source.read(location, settings.params, limit, floor)
     else:
         rows, source = file_source.read(settings, limit) if location.path else sheets.read(location, limit)
@@ -59,7 +68,7 @@ def _read(settings: Settings, limit: int | None, floor: Floor | None = None) -> 
 
 def _selected(rows: Rows, target: Location, settings: Settings) -> Rows:
     file_source.reject_target_among(rows, target)
-    if not target.table and target.format != "parquet":
+    if not target.is_table and target.format != "parquet":
         rows = cell_source.with_stored_timestamps(rows)
     if not settings.allow_empty and not any(map(len, rows.batches())):
         raise DataError(f"{rows.name} has no rows, so the target is unchanged. Set copy.allow_empty if that is expected")
@@ -72,7 +81,7 @@ def _copy_new_rows(settings: Settings, cursor: Cursor, target: Location) -> None
     rows, move = increment.select(source)
     tally = Tally(sources, source, settings.text_rows)
     tally.outputs["cursor"] = increment.value
-    database_target.write(selection.select(rows, settings), target, settings, tally, move)
+    _module_of(target).write(selection.select(rows, settings), target, settings, tally, move)
     print(f"the cursor is at {increment.value}" if increment.value else "the cursor has no value yet")
 
 

@@ -24,10 +24,11 @@ _READ_ONLY_EXTENSIONS = {".json": "jsonl", ".xlsm": "xlsx"}
 _CELL_OPTIONS = {"decimal", "date_format", "timezone", "null_values"}
 _GRID_OPTIONS = _CELL_OPTIONS | {"header_row", "data_row", "footer_rows", "normalize"}
 _OPTIONS = {
-    "from": {"table": _CELL_OPTIONS, "query": _CELL_OPTIONS | {"params", "references"}, "parquet": _CELL_OPTIONS,
+    "from": {"table": _CELL_OPTIONS, "query": _CELL_OPTIONS | {"params", "references"}, "parquet": _CELL_OPTIONS, "delta": _CELL_OPTIONS,
              "csv": _GRID_OPTIONS | {"delimiter", "encoding", "quote", "escape", "pad_rows", "exact"},
              "jsonl": _CELL_OPTIONS | {"encoding", "records"}, "xlsx": _GRID_OPTIONS | {"sheet"}, "spreadsheet": _GRID_OPTIONS | {"sheet"}},
-    "to": {"table": set(), "parquet": {"partition_by"}, "csv": {"delimiter", "encoding", "decimal", "escape_formulas", "exact"},
+    "to": {"table": {"partition_by"}, "delta": {"partition_by"}, "parquet": {"partition_by"},
+           "csv": {"delimiter", "encoding", "decimal", "escape_formulas", "exact"},
            "jsonl": set(), "xlsx": {"sheet"}, "spreadsheet": {"sheet"}},
 }
 
@@ -69,6 +70,10 @@ class Location:
     @property
     def connection_variable(self) -> str:
         return f"TUTTI_CONNECTION_{self.side.upper()}"
+
+    @property
+    def is_table(self) -> bool:
+        return bool(self.table) or self.format == "delta"
 
     @property
     def is_compressed(self) -> bool:
@@ -135,7 +140,7 @@ def _with_target(settings: Settings, entries: dict[str, Any]) -> Settings:
     if "to" not in entries:
         raise DataError("copy.to is required")
     target = _location("to", entries["to"])
-    if "mode" not in entries and not target.path:
+    if "mode" not in entries and (target.is_table or not target.path):
         raise DataError("copy.mode is required for a table or sheet: replace, append or merge")
     if "where" in entries and not settings.where.strip():
         raise DataError("copy.where must not be empty")
@@ -145,18 +150,21 @@ def _with_target(settings: Settings, entries: dict[str, Any]) -> Settings:
 
 def _check_mode(settings: Settings, target: Location) -> None:
     mode = settings.mode
-    replaces_file = mode == "replace" and not target.table and not settings.where
+    replaces_file = mode == "replace" and not target.is_table and not settings.where
     for is_wrong, message in (
             (mode == "merge" and not settings.key, "mode merge requires copy.key, the columns that identify a row"),
             (mode != "merge" and settings.key, "copy.key applies only to mode merge"),
-            (mode == "merge" and target.partition_by, "mode merge does not apply to to.partition_by; replace partitions with copy.where"),
+            (mode == "merge" and target.partition_by and not target.is_table,
+             "mode merge does not apply to to.partition_by; replace partitions with copy.where"),
             (mode != "merge" and settings.newest, "copy.newest applies only to mode merge"),
             (mode != "merge" and settings.cursor and settings.cursor.lookback, "copy.cursor.lookback copies rows again, so it requires mode merge"),
-            (settings.evolve and not target.table and target.format != "delta", "copy.evolve requires a table as the target; use copy.new_columns"),
+            (settings.evolve and not target.is_table, "copy.evolve requires a table as the target; use copy.new_columns"),
             (settings.where and mode != "replace", "copy.where applies only to mode replace"),
-            (settings.where and not target.table and not target.partition_by, "copy.where requires a table, or a directory with to.partition_by"),
+            (settings.where and not target.is_table and not target.partition_by,
+             "copy.where requires a table, or a directory with to.partition_by"),
             (settings.params and not settings.where and not settings.source.query, "copy.params applies only to copy.where and copy.from.query"),
-            (settings.cursor and (mode == "replace" or not target.table), "copy.cursor requires a table as the target, and mode append or merge"),
+            (settings.cursor and (mode == "replace" or not target.is_table),
+             "copy.cursor requires a table as the target, and mode append or merge"),
             (settings.new_columns in ("fail", "ignore") and replaces_file,
              "copy.new_columns does not apply to replacing a file or sheet, which then has the columns of the source"),
             (settings.new_columns == "add" and target.spreadsheet and not replaces_file,

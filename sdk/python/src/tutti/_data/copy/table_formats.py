@@ -9,6 +9,7 @@ from tutti._data.copy.storage import LocalStore, Store
 from tutti._data.errors import DataError
 
 _LOG_DIRECTORIES = {"_delta_log": "a Delta table", ".hoodie": "a Hudi table"}
+_REMEDIES = {"a Delta table": "name the table's directory, with format: delta", "an Iceberg table": "name the table, with an iceberg connection"}
 
 
 def reject_log_file(name: str, relative: str) -> None:
@@ -48,4 +49,5 @@ def _has_file(store: Store, directory: str, name_part: str) -> bool:
 
 
 def _error(name: str, table: str) -> DataError:
-    return DataError(f"{name} has files of {table}, whose log decides which rows count; use a Spark step or a query")
+    remedy = _REMEDIES.get(table, "use a Spark step or a query")
+    return DataError(f"{name} has files of {table}, whose log decides which rows count; {remedy}")

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import json
-import os
 from typing import Any
 
-from tutti._data import database_file, s3
+from tutti._data import lakes, s3
 from tutti._data.drivers import require
 from tutti._data.errors import DataError
 from tutti._data.sources.check import Check, Findings, digest
@@ -18,16 +17,14 @@ _COMMITS_PER_CHECK_MAX = 200
 class _Log:
     def __init__(self, check: Check) -> None:
         self._connection = check.connection and check.connection_of_kind("s3")
+        self._uri = lakes.delta_uri(self._connection, check.settings.get("path", ""))
         if self._connection:
             self._bucket, self._root = s3.locate_directory(self._connection, check.settings.get("path", ""))
             self._client = s3.client(self._connection)
             self.dataset = f"s3://{self._bucket}", self._root.rstrip("/") or "/"
-            self._uri = f"s3://{self._bucket}/{self._root}"
         else:
-            self._uri = os.path.normpath(check.settings["path"])
             self._root = f"{self._uri}/"
             self.dataset = "file", self._uri
-            database_file.check_persistent(f"{self._root}_delta_log", "path")
 
     def commit(self, version: int) -> str | None:
         """None if there is no such commit."""
@@ -49,19 +46,9 @@ class _Log:
 
     def table(self, version: int | None = None) -> Any:
         try:
-            return require("deltalake", "delta").DeltaTable(self._uri, version=version, storage_options=self._storage_options())
+            return require("deltalake", "delta").DeltaTable(self._uri, version=version, storage_options=lakes.delta_storage_options(self._connection))
         except require("deltalake.exceptions", "delta").TableNotFoundError:
             raise DataError(f"there is no Delta table at {self._uri}") from None
-
-    def _storage_options(self) -> dict[str, str] | None:
-        if not self._connection:
-            return None
-        options = {"region": "us-east-1"} | self._connection.options
-        names = {"endpoint": "aws_endpoint_url", "region": "aws_region", "access_key": "aws_access_key_id",
-                 "secret_key": "aws_secret_access_key", "session_token": "aws_session_token"}
-        flags = {"aws_allow_http": str(options.get("endpoint")).startswith("http:"), "aws_skip_signature": options.get("anonymous")}
-        return ({name: str(options[key]) for key, name in names.items() if key in options}
-                | {name: "true" for name, is_set in flags.items() if is_set})
 
 
 def run(check: Check) -> Findings:

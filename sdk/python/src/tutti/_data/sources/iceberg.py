@@ -7,13 +7,13 @@ import urllib.parse
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from tutti._data import lakes
 from tutti._data.drivers import require
 from tutti._data.errors import DataError
 from tutti._data.sources.check import Check, Findings
 from tutti._data.sources.iceberg_states import PartitionStates
 from tutti._data.sources.tables import Partition, Position, report_change
 
-_catalog = require("pyiceberg.catalog", "iceberg")
 _errors = require("pyiceberg.exceptions", "iceberg")
 _snapshots = require("pyiceberg.table.snapshots", "iceberg")
 
@@ -67,8 +67,7 @@ def _with_offsets(check: Check, table: Any, partitions: Iterable[Partition]) -> 
 
 def _load_table(check: Check) -> Any:
     connection = check.connection_of_kind("iceberg")
-    properties = {name: value if isinstance(value, str | dict) else json.dumps(value) for name, value in connection.options.items()}
-    catalog = _catalog.load_catalog(connection.url.partition("://")[2].strip("/") or "default", **properties)
+    catalog = lakes.iceberg_catalog(connection)
     try:
         return catalog.load_table(check.settings["table"])
     except (_errors.NoSuchTableError, _errors.NoSuchNamespaceError):

@@ -1,0 +1,1 @@
+"""Iceberg and Delta tables as sources and targets."""

@@ -1,0 +1,119 @@
+"""What a load does to the rows of a table, whose files can only be added or replaced."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tutti._data import stop
+from tutti._data.copy import arrow_batches
+from tutti._data.copy.arrays import is_ordinary, to_type, without_extension
+from tutti._data.copy.lakes import condition
+from tutti._data.copy.lakes.condition import Term
+from tutti._data.copy.plan import Plan
+from tutti._data.copy.rows import Array, Batch, Rows, first_true
+from tutti._data.copy.settings import Settings
+from tutti._data.errors import DataError
+
+
+class Change:
+    def __init__(self, plan: Plan, rows: Rows, schema: Any, settings: Settings) -> None:
+        """Checks all rows. `schema` is that of the table after the load."""
+        self.plan = plan
+        self.schema = schema
+        self.where = condition.parse(settings, schema)
+        self.source_schema = pa.schema([schema.field(column.name) for column in rows.columns])
+        self.key = [rows.columns[index].name for index in plan.key]
+        for field in map(schema.field, self.key):
+            if pa.types.is_nested(field.type) or pa.types.is_floating(field.type):
+                raise DataError(f'copy.key names "{field.name}", whose type {field.type} cannot identify a row; use a decimal or text column')
+        self.rows = arrow_batches.checked(rows, self.source_schema)
+        self.has_rows = any(map(len, self.rows.batches()))
+        self.mode = "append" if plan.creates or (settings.mode == "merge" and not self.has_rows) else settings.mode
+        if self.key:
+            arrow_batches.reject_repeated_keys(self.rows, plan.key)
+        for batch in self.rows.batches():
+            _check_moments(self.rows, batch)
+            if self.where and (position := first_true(pc.invert(condition.matches(self.where, self._complete(batch))))) is not None:
+                raise DataError(f"{rows.place(batch.row_numbers[position])}: the row does not match copy.where ({settings.where}), "
+                                "so a repeated load would not replace it")
+
+    @property
+    def replaces_all(self) -> bool:
+        return self.mode == "replace" and not self.where
+
+    @property
+    def compared_columns(self) -> list[str]:
+        return self.key or list(dict.fromkeys(term.column for term in self.where))
+
+    def bounds(self) -> list[Term]:
+        """True for all stored rows that change, and possibly for others."""
+        terms = list(self.where)
+        for name in self.key:
+            if condition.is_comparable(self._source[name].type):
+                lowest, highest = pc.min_max(self._source[name]).values()
+                terms += [Term(name, ">=", pa.repeat(lowest, 1)), Term(name, "<=", pa.repeat(highest, 1))]
+        unchanged = {each.column.name for each in self.plan.columns if each.action not in ("add", "retype")}
+        return [term for term in terms if term.column in unchanged or not self.plan.columns]
+
+    def count_affected(self, stored: Any) -> int:
+        """The batch needs only the `compared_columns`."""
+        stored = _conformed(stored, pa.schema(map(self.schema.field, self.compared_columns)))
+        return len(self._pairs(stored)) if self.key else int(condition.matches(self.where, stored).true_count)
+
+    def applied_to(self, stored: Iterable[Any]) -> Iterator[Any]:
+        """The batches that take the place of the stored ones, with the new rows. In a merge, `stored` must have all affected rows."""
+        matched = []
+        for batch in (_conformed(batch, self.schema) for batch in stored):
+            if self.mode == "merge":
+                pairs = self._pairs(batch)
+                matched += pairs["source"].chunks
+                yield batch.filter(pc.invert(pc.is_in(_positions(len(batch)), pairs["stored"])))
+                old, new = pa.table(batch).take(pairs["stored"]), self._source.take(pairs["source"])
+                yield from pa.table([(new if name in new.schema.names else old)[name] for name in self.schema.names], schema=self.schema).to_batches()
+            else:
+                yield batch.filter(pc.invert(condition.matches(self.where, batch))) if self.mode == "replace" else batch
+        is_new = pc.invert(pc.is_in(_positions(len(self._source)), pa.concat_arrays(matched))) if matched else None
+        start = 0
+        for own in self.rows.batches():
+            yield self._complete(own if is_new is None else own.filter(is_new.slice(start, len(own))))
+            start += len(own)
+
+    @functools.cached_property
+    def _source(self) -> Any:
+        return pa.Table.from_batches(arrow_batches.record_batches(self.rows, self.source_schema)).combine_chunks()
+
+    def _pairs(self, stored: Any) -> Any:
+        """The positions of the rows that have the same key."""
+        names = [str(index) for index in range(len(self.key))]
+        new, old = (pa.table([*(without_extension(rows[name]) for name in self.key), _positions(len(rows))], [*names, side])
+                    for side, rows in (("source", self._source), ("stored", stored)))
+        return new.join(old, names, join_type="inner", use_threads=False)
+
+    def _complete(self, batch: Batch) -> Any:
+        for column in self.plan.missing if len(batch) else ():
+            if column.not_null:
+                raise self.rows.cell_error(batch.row_numbers[0], column.name, f"the row is new, and {self.plan.target.name} requires the column")
+        return _conformed(pa.record_batch(batch.arrays, schema=self.source_schema), self.schema)
+
+
+def _check_moments(rows: Rows, batch: Batch) -> None:
+    for index, array in enumerate(batch.arrays):
+        if not is_ordinary(array):
+            rows.reject(batch, index, pa.array([not is_ordinary(array.slice(position, 1)) for position in range(len(array))]),
+                        "is outside the range of the table's dates and times; set the type text in copy.columns")
+
+
+def _conformed(batch: Any, schema: Any) -> Any:
+    stop.check()
+    names = set(batch.schema.names)
+    return pa.record_batch([to_type(batch[field.name], field.type) if field.name in names else pa.nulls(len(batch), field.type) for field in schema],
+                           schema=schema)
+
+
+def _positions(count: int) -> Array:
+    return pc.indices_nonzero(pa.repeat(True, count))

@@ -1,0 +1,38 @@
+"""An Iceberg or Delta table as a source. All rows are from one version."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import itertools
+
+from tutti._data.copy.arrays import strings, to_type
+from tutti._data.copy.databases.query import Floor
+from tutti._data.copy.lakes.condition import Term, is_comparable
+from tutti._data.copy.lakes.table import LakeTable
+from tutti._data.copy.lakes.tables import open_table
+from tutti._data.copy.rows import Rows, limited, numbered, sized, spool
+from tutti._data.copy.settings import Location
+from tutti._data.datasets import Dataset
+from tutti._data.errors import DataError
+
+
+def read(location: Location, limit: int | None, floor: Floor | None) -> tuple[Rows, list[Dataset]]:
+    with open_table(location) as table:
+        dataset = table.dataset()
+        if table.schema is None or dataset is None:
+            raise DataError(f"the {'Iceberg' if location.table else 'Delta'} table {table.name} does not exist", retryable=True)
+        rows = table.rows(table.schema.names)
+        batches = itertools.chain.from_iterable(table.scan(table.schema.names, terms) for terms in _conditions(table, rows, floor))
+        return dataclasses.replace(rows, batches=spool(limited(numbered(sized(batches)), limit))), [dataset]
+
+
+def _conditions(table: LakeTable, rows: Rows, floor: Floor | None) -> list[list[Term]]:
+    """One for each scan. A row without a cursor value is read too, so that it fails the load."""
+    if floor:
+        index = floor.index_in(rows.columns)
+        field = table.schema.field(index)
+        if rows.columns[index].type == floor.type and is_comparable(field.type):
+            with contextlib.suppress(ValueError):
+                return [[Term(field.name, "IS NULL")], [Term(field.name, ">=", to_type(strings([floor.value]), field.type))]]
+    return [[]]

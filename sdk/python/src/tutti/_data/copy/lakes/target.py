@@ -1,0 +1,157 @@
+"""An Iceberg or Delta table as a target. Its rows, columns and cursors change in one commit.
+
+That commit succeeds only on the version that the load has read, and carries the ID of the load. All attempts of a step share this ID, and
+look for it in the version that they read. So at most one commits, even if an earlier attempt is still running."""
+
+from __future__ import annotations
+
+import json
+import os
+import random
+import time
+from typing import Any, NamedTuple
+
+from tutti._data import external_id, stop
+from tutti._data.copy.databases.cursor_store import Move, Position
+from tutti._data.copy.lakes import condition, definition
+from tutti._data.copy.lakes.change import Change
+from tutti._data.copy.lakes.table import Conflict, LakeTable
+from tutti._data.copy.lakes.tables import open_table
+from tutti._data.copy.plan import Plan, type_text
+from tutti._data.copy.rows import Rows
+from tutti._data.copy.settings import Location, Settings
+from tutti._data.copy.tally import Tally
+from tutti._data.errors import DataError
+from tutti._data.lineage import Lineage
+from tutti._data.report import Report
+
+# Stored in the commits of the users' tables. Never change them.
+_LOAD_NOTE = "tutti.load-id"
+_OUTPUTS_NOTE = "tutti.outputs"
+_COMMIT_ATTEMPTS_MAX = 30
+_BACKOFF_SECONDS_MAX = 10
+_RESTART_ADVICE = "Check the data. Then skip the step, or restart it to load the rows again"
+
+
+class _Load(NamedTuple):
+    """The step's external ID."""
+
+    transaction: str
+    table: str
+    version: int  # Its commit is a later one.
+
+    def start_in(self, table: LakeTable) -> int:
+        return self.version if self.table == table.id else 0
+
+
+def write(rows: Rows, location: Location, settings: Settings, tally: Tally, move: Move | None = None) -> None:
+    with open_table(location) as table:
+        load = _earlier_load() or _Load(os.urandom(16).hex(), table.id, table.version)
+        change = None
+        for attempt in range(_COMMIT_ATTEMPTS_MAX):
+            if _report_if_committed(table, load):
+                return
+            if table.schema is None and not rows.columns:
+                break
+            cursors = _moved_cursors(table, move, load)
+            if change is None or not _is_current(change.plan, table):
+                plan = definition.make_plan(table, rows, settings)
+                change = Change(plan, tally.follow(plan), definition.schema_after(table, plan), settings)
+            try:
+                _commit(table, change, load, {"row_count": tally.row_count, **tally.outputs}, cursors)
+                break
+            except Conflict:
+                print(f"another writer has changed the table {table.name}, so the commit is prepared again")
+                time.sleep(random.uniform(0, min(0.1 * 2**attempt, _BACKOFF_SECONDS_MAX)))
+                table.refresh()
+        else:
+            raise DataError(f"other writers have changed the table {table.name} during {_COMMIT_ATTEMPTS_MAX} commits in a row; "
+                            "run fewer loads of it at the same time", retryable=True)
+        tally.report(table.name, table.dataset()).write()
+
+
+def preview(rows: Rows, location: Location, settings: Settings) -> Plan:
+    with open_table(location) as table:
+        plan = definition.make_plan(table, rows, settings)
+        if rows.columns:
+            definition.partitioning(table, plan)
+            condition.parse(settings, definition.schema_after(table, plan))
+        return plan
+
+
+def finish_earlier_attempt(location: Location) -> bool:
+    load = _earlier_load()
+    assert load
+    with open_table(location) as table:
+        if _report_if_committed(table, load):
+            return True
+        start = load.start_in(table)
+        if table.schema is not None and len(table.notes_since(start)) < table.version - start:
+            external_id.close()
+            raise DataError(f"an earlier attempt may have committed its rows, and the history of {table.name} has expired since. {_RESTART_ADVICE}")
+    return False
+
+
+def cancel(location: Location) -> None:
+    """The load stays on record, so that a restart does not repeat its commit."""
+    external_id.report(external_id.current(), wait=False)
+
+
+def look_up_cursors(location: Location) -> tuple[list[Position], bool]:
+    """Also returns whether the table exists."""
+    with open_table(location) as table:
+        return _positions(table), table.schema is not None
+
+
+def _earlier_load() -> _Load | None:
+    try:
+        return _Load(**json.loads(external_id.current())) if external_id.current() else None
+    except (ValueError, TypeError):
+        external_id.close()
+        raise DataError(f"an earlier attempt was interrupted, and may have committed its rows. {_RESTART_ADVICE}") from None
+
+
+def _report_if_committed(table: LakeTable, load: _Load) -> bool:
+    for notes in () if table.schema is None else table.notes_since(load.start_in(table)):
+        if notes.get(_LOAD_NOTE) == load.transaction and (dataset := table.dataset()):
+            print("An earlier attempt has committed the rows, so they are not written again.")
+            Report({"location": table.name, **json.loads(notes[_OUTPUTS_NOTE])}, {}, Lineage(writes={dataset: None})).write()
+            return True
+    return False
+
+
+def _is_current(plan: Plan, table: LakeTable) -> bool:
+    """New types and `copy.newest` depend on the stored rows too."""
+    return table.schema is not None and plan.target.columns == table.columns() and not plan.retyped and plan.newest is None
+
+
+def _positions(table: LakeTable) -> list[Position]:
+    return [] if table.schema is None else [Position(**entry) for entry in json.loads(table.cursors() or "[]")]
+
+
+def _moved_cursors(table: LakeTable, move: Move | None, load: _Load) -> str | None:
+    """None if they stay as they are."""
+    if not move or not (position := move.after or (move.before if move.is_reset else None)):
+        return None
+    positions = {stored.cursor_name: stored for stored in _positions(table)}
+    if positions.pop(position.cursor_name, None) != move.before:
+        raise DataError(f"another load has moved the cursor of {table.name} while this one was reading", retryable=True)
+    if move.after:
+        positions[position.cursor_name] = move.after._replace(load_id=load.transaction)
+    return json.dumps([stored._asdict() for stored in positions.values()])
+
+
+def _commit(table: LakeTable, change: Change, load: _Load, outputs: dict[str, Any], cursors: str | None) -> None:
+    plan = change.plan
+    partitioning = definition.partitioning(table, plan)
+    if change.mode == "append" and not (change.has_rows or cursors or plan.creates or plan.added or plan.retyped):
+        return
+    external_id.report(json.dumps(load._asdict()))
+    stop.check()
+    table.commit(change, partitioning, {_LOAD_NOTE: load.transaction, _OUTPUTS_NOTE: json.dumps(outputs)}, cursors)
+    if plan.creates:
+        print(f"created the table {table.name}: {', '.join(f'{column.name} {type_text(column)}' for column in plan.rows.columns)}")
+    for column in plan.added:
+        print(f"added a column to the table {table.name}: {column.name} {type_text(column)}")
+    for old, new in plan.retyped:
+        print(f"changed a column of the table {table.name}: {old.name} from {type_text(old)} to {type_text(new)}")
