@@ -19,6 +19,9 @@ from tutti._data.results import Column, Result, Row
 _LABEL_TYPES = ("string", "date", "time", "timestamp", "timestamptz", "binary")
 # Money, intervals, bits and JSON arrive as strings too, but the query may mean them to be checked. PostgreSQL's enums have no name here.
 _NATIVE_LABEL_TYPE = re.compile(r'(|text|(var|bp)?char|"char"|name|enum|uuid|inet|cidr|date\w*|time[\w ]*|bytea|blob)(\(.*\))?', re.IGNORECASE)
+# Not a code with a leading zero, or a period such as 20260115.
+_NUMBER_AS_TEXT = re.compile(r"(?!0\d|(?:19|20)\d\d[01]\d(?:\d\d)*$)[-+]?\d+(\.\d+)?")
+_EXTREME = re.compile(r"""(?:\bselect|,)\s*(?:min|max)\s*\([^()]*\)\s*(?:as\s+)?(?:(\w+)|["`](.+?)["`])""", re.IGNORECASE)
 _NUMBER_TYPES = (int, float, decimal.Decimal)
 _ROWS_IN_MESSAGE = 3
 _MESSAGE_ROWS_CHARACTERS_MAX = 1500
@@ -37,6 +40,9 @@ class Expectation:
             raise DataError("sql.expect must be no_rows, true, or bounds such as {min: 1, max: 100}")
         if self.wants_no_rows and settings["result"] == "row":
             raise DataError("sql.expect is no_rows, but result: row needs a row; remove result")
+        query = settings.get("query", "")
+        self._extremes = {"".join(name).lower() for name in _EXTREME.findall(query if isinstance(query, str) else "\n".join(query))}
+        self._warned: set[str] = set()
         self._columns: list[Column] = []
         self._examples: list[Row] = []
         self._rows = self._failed_rows = 0
@@ -70,7 +76,19 @@ class Expectation:
         if not values:
             raise DataError(f"sql.expect needs a column with a {'number' if self._bounds else 'condition'}, but row {self._rows} has none; "
                             "strings, dates and times only label a row")
+        for column, value in zip(self._columns, row, strict=True) if self._bounds else ():
+            if isinstance(value, str) and (number := _NUMBER_AS_TEXT.fullmatch(value)):
+                self._check_label(column.name, has_fraction=bool(number[1]))
         return all(value is not None and self._holds(value) for value in values)
+
+    def _check_label(self, name: str, *, has_fraction: bool) -> None:
+        """For a string that is a number. As text, 9.5 is greater than 1200."""
+        if name.lower() in self._extremes or re.fullmatch(r"(?i)(min|max)(\(.*\))?", name):
+            raise DataError(f"sql.expect cannot check the column {name}, because the database has compared its numbers as text. Cast the argument "
+                            "of min or max to a number, or cast the result to text and name it if it labels the row")
+        if has_fraction and name not in self._warned:
+            self._warned.add(name)
+            print(f"warning: the column {name} is text, so sql.expect does not check it; cast it to a number", file=sys.stderr, flush=True)
 
     def _holds(self, value: Any) -> bool:
         if not self._bounds:

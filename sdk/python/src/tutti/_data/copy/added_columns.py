@@ -74,7 +74,7 @@ def _value(name: str, text: str, file: str, settings: Settings, now: datetime.da
     pattern = call[1].strip(" '\"") or "*"
     if pattern.count("*") != 1:
         raise DataError(f'copy.add_columns has {text} for "{name}", but the pattern needs exactly one *, as in file_name(stock_*.csv)')
-    if match := re.search("(?:^|/)" + "([^/]+)".join(map(re.escape, pattern.split("*"))) + r"\Z", file):
+    if match := re.match("(?s:.*/)?" + "([^/]+)".join(map(re.escape, pattern.split("*"))) + r"(?:/|\Z)", file):
         return match[1]
     raise DataError(f'{file} does not match {text}, which copy.add_columns has for "{name}"; change the pattern, or narrow from.path')
 

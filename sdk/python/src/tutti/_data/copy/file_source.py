@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import decimal
 import itertools
 import os
 import posixpath
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 import pyarrow as pa
 
-from tutti._data.copy import files, partitions, selection, storage, table_formats
+from tutti._data.copy import archives, files, partitions, selection, storage, table_formats
 from tutti._data.copy.arrays import mapped, to_text, without_zone
 from tutti._data.copy.rows import FILE_ROWS, Array, Batch, Column, Rows, find_name, fold, limited
 from tutti._data.copy.settings import Location, Settings, format_of, with_format
@@ -58,25 +59,52 @@ def reject_target_among(rows: Rows, target: Location) -> None:
 
 def _read_from(store: storage.Store, settings: Settings, limit: int | None) -> tuple[Rows, Dataset]:
     location = settings.source
+    if found := _read_archives(store, settings, limit):
+        return found
     if store.is_file(location.path):
         file = store.file(location.path)
         location = with_format(location, location.format or format_of("from", location.path))
         return _read_file(file, location, limit), file.dataset
     directory, names = _list(store, location)
     name, dataset = store.describe(location.path)
-    location = with_format(location, _format_of(name, names, location))
+    return _read_all(name, {relative: store.file(posixpath.join(directory, relative)) for relative in names}, settings, limit), dataset
+
+
+def _read_archives(store: storage.Store, settings: Settings, limit: int | None) -> tuple[Rows, Dataset] | None:
+    """For a path such as `in/*.zip` or `in/a.zip/*.csv`. None if it names no archive; a directory can have such a name too."""
+    match = re.fullmatch(r"(.*\.zip)(?:/(.+))?", settings.source.path, re.IGNORECASE)
+    if not match:
+        return None
+    paths = {posixpath.basename(match[1]): match[1]} if store.is_file(match[1]) else {}
+    if not paths and "*" in match[1]:
+        with contextlib.suppress(_NoFilesError):
+            directory, names = _list(store, dataclasses.replace(settings.source, path=match[1]))
+            paths = {relative: posixpath.join(directory, relative) for relative in names[:_PREVIEW_FILES if limit else None]}
+    members: dict[str, storage.File | archives.Member] = {}
+    for relative, path in paths.items():
+        members |= {f"{relative}/{inner}": member for inner, member in archives.members(store.file(path), match[2] or "**").items()}
+        if len(members) > _FILES_MAX:
+            raise DataError(f"{settings.source.path} has more than {_FILES_MAX:,} files; narrow the path")
+    name, dataset = store.describe(match[1])
+    return (_read_all(name, members, settings, limit), dataset) if members else None
+
+
+def _read_all(name: str, found: Mapping[str, storage.File | archives.Member], settings: Settings, limit: int | None) -> Rows:
+    """`found` has the files by their relative paths."""
+    names = list(found)
+    location = with_format(settings.source, _format_of(name, names, settings.source))
     parts = []
     columns = _partition_columns(names, location)
     for relative in names[:_PREVIEW_FILES if limit else None]:
-        rows = _read_file(store.file(posixpath.join(directory, relative)), location, limit)
+        rows = _read_file(found[relative], location, limit)
         if rows.columns:
             parts.append(_with_partition(rows, partitions.values_in(relative), columns))
     print(f"{name} has {len(names):,} {'file' if len(names) == 1 else 'files'}")
     rows = _union(name, location, parts, settings)
-    return dataclasses.replace(rows, batches=lambda: limited(rows.batches(), limit)), dataset
+    return dataclasses.replace(rows, batches=lambda: limited(rows.batches(), limit))
 
 
-def _read_file(file: storage.File, location: Location, limit: int | None) -> Rows:
+def _read_file(file: storage.File | archives.Member, location: Location, limit: int | None) -> Rows:
     path = file.fetch(_PREVIEW_BYTES if limit and location.format == "csv" else None)
     if path is None:
         raise DataError(f"{file.name} does not exist", retryable=True)

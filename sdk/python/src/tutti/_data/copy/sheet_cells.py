@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import datetime
 import decimal
+import functools
 import math
 import re
 
@@ -13,6 +14,8 @@ from tutti._data.copy.arrays import Array, canonical_text, mapped
 from tutti._data.copy.rows import TYPED
 
 NUMBER_FORMATS = {"date": "yyyy-mm-dd", "timestamp": "yyyy-mm-dd hh:mm:ss", "time": "hh:mm:ss"}
+# Groups of digits, as in a phone number or a postal code. A separator may be escaped or quoted.
+_GROUPED_CODE = re.compile(r"""(?:\\?\(|"\(")?0+(?:(?:[-) ]|\\[-) ./]|"[-) ./]+")+0+)+""")
 
 SheetValue = None | bool | int | float | str | datetime.date | datetime.time
 
@@ -43,7 +46,18 @@ def number_cell(value: float, number_format: str) -> str:
     """A format such as `00000` marks a code with leading zeros."""
     if re.fullmatch("00+", number_format) and value >= 0 and value == int(value):
         return str(int(value)).zfill(len(number_format))
+    if 0 <= value < 2**63 and value == int(value) and len(str(int(value))) < (digits := _code_digits(number_format)):
+        return str(int(value)).zfill(digits)
     return TYPED + (str(int(value)) if abs(value) < 2**63 and value == int(value) else repr(value))
+
+
+@functools.lru_cache(maxsize=1024)
+def _code_digits(number_format: str) -> int:
+    """Warns once for each format. 0 if it is not that of a code with separators."""
+    if not _GROUPED_CODE.fullmatch(own := number_format.removesuffix(";@")):
+        return 0
+    print(f"warning: numbers with the format {number_format} are read with their leading zeros, but without the separators")
+    return own.count("0")
 
 
 def shown_digits(cells: Array) -> Array:

@@ -16,15 +16,18 @@ import pyarrow.compute as pc
 
 from tutti._data.copy.arrays import JsonNumber, canonical_text, data_bytes, joined, json_text, mapped, to_text, typed_if_possible
 from tutti._data.copy.formats import text_file
-from tutti._data.copy.rows import BATCH_BYTES, CELLS, COLUMNS_MAX, TYPED, Array, Batch, Column, Rows, arrow_type_of, batches_of, padded, quoted, spool
+from tutti._data.copy.rows import BATCH_BYTES, CELLS, COLUMNS_MAX, TYPED, Array, Batch, Column, Rows, arrow_type_of, batches_of, listing, padded, quoted, spool
 from tutti._data.copy.rows import text as column_text
 from tutti._data.copy.settings import Location
 from tutti._data.copy.values import JsonText, cell_value
 from tutti._data.errors import DataError
 
 _RECORD_CHARACTERS_MAX = 16 << 20
+_PATH_DEPTH_MAX = 32
 _BETWEEN_RECORDS = re.compile(r"[\s,\ufeff]*")
 _SURROGATE = re.compile("[\ud800-\udfff]")
+
+_Objects = Iterator[tuple[int, dict[str, Any]]]  # Each with the line in which it starts.
 
 
 def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
@@ -35,47 +38,106 @@ def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     return fields
 
 
-def _objects(file: IO[str], name: str) -> Iterator[tuple[int, dict[str, Any]]]:
-    """Each object with the line in which it starts."""
-    decoder = json.JSONDecoder(object_pairs_hook=_object, parse_float=JsonNumber, parse_int=JsonNumber, parse_constant=JsonNumber)
-    text, position, line, in_array = "", 0, 1, False
+class _Scanner:
+    """Holds at most one value of the file."""
 
-    def advance(end: int) -> None:
-        nonlocal position, line
-        line += text.count("\n", position, end) or text.count("\r", position, end - (end == len(text)))
-        position = end
+    def __init__(self, file: IO[str], name: str) -> None:
+        self._file, self._name = file, name
+        self._decoder = json.JSONDecoder(object_pairs_hook=_object, parse_float=JsonNumber, parse_int=JsonNumber, parse_constant=JsonNumber)
+        self._text, self._position = "", 0
+        self.line = 1
 
-    def read_more() -> bool:
-        nonlocal text, position
-        more = file.read(BATCH_BYTES) if len(text) - position < _RECORD_CHARACTERS_MAX else ""
+    def error(self, problem: str) -> DataError:
+        return DataError(f"{self._name}, line {self.line}: {problem}")
+
+    def peek(self) -> str:
+        """The next character after spaces and commas. Empty at the end."""
+        while self._position < len(self._text) or self._read_more():
+            if (gap := _BETWEEN_RECORDS.match(self._text, self._position)) and gap.end() > self._position:
+                self._advance(gap.end())
+            if self._position < len(self._text):
+                return self._text[self._position]
+        return ""
+
+    def skip(self, character: str) -> bool:
+        is_next = self.peek() == character
+        self._position += is_next
+        return is_next
+
+    def require(self, character: str, description: str) -> None:
+        if self.peek() != character:
+            rest = self._text[self._position:self._position + 100]
+            raise self.error(f"expected {description}, but found {quoted(rest.splitlines()[0]) if rest else 'the end of the file'}")
+
+    def value(self) -> Any:
+        while True:
+            try:
+                value, end = self._decoder.raw_decode(self._text, self._position)
+            except json.JSONDecodeError as error:
+                if self._read_more():
+                    continue
+                raise self.error(f"the object is not valid JSON: {error.msg.removesuffix(' at')} "
+                                 f"near {quoted(self._text[max(self._position, error.pos - 20):error.pos + 20])}") from None
+            except KeyError as error:
+                raise self.error(f'the key "{error.args[0]}" occurs twice in one object') from None
+            except RecursionError:
+                raise self.error("the object is nested too deeply") from None
+            if end + 2 < len(self._text) or not self._read_more():  # A number may continue, also after `e+`.
+                self._advance(end)
+                return value
+
+    def _advance(self, end: int) -> None:
+        text = self._text
+        self.line += text.count("\n", self._position, end) or text.count("\r", self._position, end - (end == len(text)))
+        self._position = end
+
+    def _read_more(self) -> bool:
+        more = self._file.read(BATCH_BYTES) if len(self._text) - self._position < _RECORD_CHARACTERS_MAX else ""
         if more:
-            text, position = text[position:] + more, 0
+            self._text, self._position = self._text[self._position:] + more, 0
         return bool(more)
 
-    while position < len(text) or read_more():
-        if (gap := _BETWEEN_RECORDS.match(text, position)) and gap.end() > position:
-            advance(gap.end())
-        elif text[position] == ("]" if in_array else "["):
-            in_array = not in_array
-            advance(position + 1)
-        elif text[position] != "{":
-            raise DataError(f"{name}, line {line}: expected a JSON object, but found {quoted(text[position:position + 100].splitlines()[0])}")
+
+def _objects(scanner: _Scanner, path: list[str]) -> _Objects:
+    while first := scanner.peek():
+        if first == "{" and not path:
+            yield scanner.line, scanner.value()
         else:
-            try:
-                record, end = decoder.raw_decode(text, position)
-            except json.JSONDecodeError as error:
-                if read_more():
-                    continue
-                raise DataError(f"{name}, line {line}: the object is not valid JSON: {error.msg.removesuffix(' at')} "
-                                f"near {quoted(text[max(position, error.pos - 20):error.pos + 20])}") from None
-            except KeyError as error:
-                raise DataError(f'{name}, line {line}: the key "{error.args[0]}" occurs twice in one object') from None
-            except RecursionError:
-                raise DataError(f"{name}, line {line}: the object is nested too deeply") from None
-            yield line, record
-            advance(end)
-    if in_array:
-        raise DataError(f"{name}, line {line}: the array is not closed, so the file may be incomplete")
+            yield from (_in_array if first == "[" else _in_object)(scanner, path)
+
+
+def _in_array(scanner: _Scanner, path: list[str]) -> _Objects:
+    scanner.skip("[")
+    while not scanner.skip("]"):
+        if not scanner.peek():
+            raise scanner.error("the array is not closed, so the file may be incomplete")
+        yield from _in_object(scanner, path)
+
+
+def _in_object(scanner: _Scanner, path: list[str]) -> _Objects:
+    scanner.require("{", "a JSON object")
+    if not path:
+        yield scanner.line, scanner.value()
+        return
+    scanner.skip("{")
+    others: list[str] = []
+    is_found = False
+    while not scanner.skip("}"):
+        scanner.require('"', "a key")
+        key = scanner.value()
+        scanner.require(":", "a colon")
+        scanner.skip(":")
+        first = scanner.peek()
+        if key != path[0]:
+            scanner.value()
+            others[30:] = [key]
+        elif is_found:
+            raise scanner.error(f'the key "{key}" occurs twice in one object')
+        else:
+            is_found = True
+            yield from (_in_array if first == "[" else _in_object)(scanner, path[1:])
+    if not is_found:
+        raise scanner.error(f'from.records names "{path[0]}", but the keys of the object are {listing(others) or "none"}')
 
 
 def read(path: str, name: str, location: Location, limit: int | None) -> Rows:
@@ -83,7 +145,8 @@ def read(path: str, name: str, location: Location, limit: int | None) -> Rows:
     names: dict[str, None] = {}
 
     def records(file: IO[str]) -> Iterator[tuple[int, list[str | None]]]:
-        for line, record in itertools.islice(_objects(file, name), limit):
+        keys = location.records.split(".", _PATH_DEPTH_MAX) if location.records else []
+        for line, record in itertools.islice(_objects(_Scanner(file, name), keys), limit):
             if not record.keys() <= names.keys():
                 names.update(dict.fromkeys(record))
                 if len(names) > COLUMNS_MAX:
