@@ -2,6 +2,7 @@
 
 import json
 import random
+import textwrap
 import urllib.parse
 
 import pytest
@@ -22,7 +23,7 @@ PROJECT = {
     "models/revenue.sql": "{{ config(alias='Revenue_EUR', schema='marts') }} select * from {{ ref('paid') }} join {{ ref('rates') }} using (id)",
     "models/people.sql": "select * from {{ source('raw', 'customers') }}",
     "snapshots/all.yml": """snapshots: [{name: history, relation: "ref('people')", config: {unique_key: id, strategy: check, check_cols: all}}]""",
-    "models/schema.yml": """
+    "models/schema.yml": textwrap.dedent("""
         sources:
           - name: raw
             schema: main
@@ -32,7 +33,7 @@ PROJECT = {
                 identifier: Orders
                 columns: [{name: id, data_tests: [{relationships: {arguments: {to: "source('raw', 'customers')", field: id}}}]}]
         models:
-          - {name: revenue, description: Paid orders in euros, columns: [{name: id, data_tests: [unique]}]}""",
+          - {name: revenue, description: Paid orders in euros, columns: [{name: id, data_tests: [unique]}]}"""),
 }
 
 
