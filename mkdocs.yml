@@ -79,6 +79,7 @@ nav:
           - guide/dbt.md
           - guide/spark.md
           - guide/partitions.md
+          - guide/lineage.md
           - guide/usages.md
           - guide/rollups.md
           - guide/catalog.md
@@ -144,6 +145,7 @@ nav:
       - reference/editions.md
       - reference/params.md
       - reference/step-types.md
+      - reference/sql-values.md
       - reference/json.md
       - reference/maestro-yaml.md
       - reference/api.md
