@@ -22,6 +22,7 @@
 #include "runtime/engine/views/survey/resume_plan.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
+#include "runtime/model/signals/table_names.hpp"
 
 #include <fmt/format.h>
 
@@ -257,7 +258,7 @@ ordered_map<std::string> read_partition_params(filter_reader& filters) {
 
 json_result survey_partitions(survey_call& call) {
   auto& filters = call.filters;
-  const survey::partition_query query{.signal = filters.text("signal"),
+  const survey::partition_query query{.signal = model::canonical_signal_name(filters.text("signal")),
                                       .key = filters.text("key"),
                                       .range = read_key_range(filters),
                                       .params = read_partition_params(filters),
@@ -272,7 +273,7 @@ json_result survey_partitions(survey_call& call) {
 
 json_result survey_partition_grid(survey_call& call) {
   auto& filters = call.filters;
-  const survey::partition_query query{.signal = filters.text("signal"),
+  const survey::partition_query query{.signal = model::canonical_signal_name(filters.text("signal")),
                                       .range = read_key_range(filters),
                                       .first = static_cast<std::size_t>(
                                         filters.number("first", 100, 1, 2000)),

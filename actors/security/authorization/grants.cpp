@@ -6,6 +6,7 @@
 #include "runtime/base/log.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/projects/project.hpp"
+#include "runtime/model/signals/table_names.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <boost/json.hpp>
@@ -77,9 +78,13 @@ access::grant grant_of(const engine::record& stored) {
   return out ? std::move(*out) : access::grant{};
 }
 
+// NOLINTNEXTLINE(misc-no-recursion): once, from a table to its connection
 bool holds(const actors::record_table& grants, const access::identity& who,
            const access::right& wanted, const access::workflow_facts& facts) {
   if (who.admin || (facts.internal_id != 0 && access::role_by_workflow(who, facts) >= wanted.level))
+    return true;
+  if (wanted.on == access::resource::signal && model::is_table_signal(wanted.name)
+      && holds(grants, who, {wanted.level, access::resource::connection, model::connection_of_table(wanted.name)}, facts))
     return true;
   if (const auto project = model::project_of_owner(who.user);
       project && project_holds(grants, *project, wanted, facts))

@@ -28,7 +28,8 @@ enum class facet : char {
   /// By the result that the hook runs on. The row's value is a `rows::run_reference`.
   failed_hook = 'h',
   dataset = 'T',       ///< reads or writes a dataset of this name
-  dataset_links = 'L', ///< the row's value lists them
+  dataset_links = 'L', ///< the row's value lists them, before protocol 6
+  table = 'B',         ///< writes the table that has this signal
   subworkflow = 'C',   ///< calls the workflow
   /// Has runs from before protocol 5.
   unsearchable_runs = 'U',

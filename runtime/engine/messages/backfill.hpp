@@ -3,6 +3,7 @@
 #include "runtime/engine/messages/address.hpp"
 #include "runtime/engine/messages/traits.hpp"
 #include "runtime/model/fields.hpp"
+#include "runtime/model/param.hpp"
 
 #include <cstdint>
 #include <limits>
@@ -59,6 +60,8 @@ struct backfill_time {
   std::int64_t run_id = 0;
   bool launched = false;         ///< a run of that instance has left the queue
   std::int64_t time_trigger = 0; ///< as in `start_run`
+  /// The keys of `start_on`, as an event has set them for this date. Protocol 6.
+  std::optional<model::param_map> event_params{};
 
   bool operator==(const backfill_time&) const = default;
 
@@ -70,7 +73,8 @@ struct backfill_time {
                       field(5, "request_id", &Self::request_id), field(6, "state", &Self::state),
                       field(7, "instance_id", &Self::instance_id),
                       field(8, "run_id", &Self::run_id), field(9, "launched", &Self::launched),
-                      field(370, "time_trigger", &Self::time_trigger));
+                      field(370, "time_trigger", &Self::time_trigger),
+                      field(960, "event_params", &Self::event_params));
   }
 };
 

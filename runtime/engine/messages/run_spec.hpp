@@ -56,6 +56,7 @@ struct run_properties {
   bool inherits_fail_on_warning = false;
   std::optional<deployment_pin> deployment{};
   std::string alerting_owner{}; ///< from a run above. See `alerting_owner_of`
+  std::optional<std::vector<std::string>> partition_keys{}; ///< of the run around a loop
 
   bool operator==(const run_properties&) const = default;
 
@@ -73,6 +74,7 @@ struct run_properties {
                       field(870, "inherits_fail_on_warning", &Self::inherits_fail_on_warning),
                       field(880, "deployment", &Self::deployment),
                       field(920, "alerting_owner", &Self::alerting_owner),
+                      field(960, "partition_keys", &Self::partition_keys),
                       field(110, "param_access", &Self::param_access));
   }
 

@@ -18,6 +18,10 @@ using signal_conditions = ordered_map<model::signal_match_param>;
 
 /// Who hears of a signal. A step waits for one instance; the triggers of a workflow hear of each.
 struct signal_listener {
+  /// Positions of the tables that a step has written, which are none of its outputs.
+  static constexpr std::int64_t awaited_write = -1;
+  static constexpr std::int64_t unawaited_write = -2; ///< it gets no response
+
   entity_id who;
   std::string token;         ///< uuid of the attempt, or of the trigger
   std::int64_t position = 0; ///< of the dependency or output in its step

@@ -445,6 +445,16 @@ inline constexpr std::array all_tables{
              .owner = "signal",
              .key = "signal, number, slot",
              .purge = purge_scope::none},
+  table_info{.id = table_id{"#dk"},
+             .name = "dataset_links",
+             .owner = "workflow",
+             .key = "workflow, step",
+             .purge = purge_scope::none},
+  table_info{.id = table_id{"#pc"},
+             .name = "partition_checks",
+             .owner = "signal",
+             .key = "signal, kind (1), time (kind t only), dataset, partition",
+             .purge = purge_scope::none},
 };
 
 /// The ID of a table. An unknown name does not compile.

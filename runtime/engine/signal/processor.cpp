@@ -3,6 +3,7 @@
 #include "runtime/engine/deployment/receiver.hpp"
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/signal/checks.hpp"
 #include "runtime/engine/signal/declarations.hpp"
 #include "runtime/engine/signal/entity.hpp"
 #include "runtime/engine/signal/match.hpp"
@@ -12,9 +13,11 @@
 #include "runtime/engine/signal/search.hpp"
 #include "runtime/engine/signal/source/rules.hpp"
 #include "runtime/engine/signal/unblocked.hpp"
+#include "runtime/engine/signal/withdrawal.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/signals/table_names.hpp"
 
 #include <boost/json/object.hpp>
 #include <boost/json/value.hpp>
@@ -70,6 +73,33 @@ public:
     if (*row)
       return x.producer ? announce_again(x, std::move(next), **row) : tell_known(x, next, **row);
     return publish(x, std::move(next));
+  }
+
+  status on(const withdraw_partition& request) {
+    const auto& name = mem_.name();
+    const auto done = TUTTI_TRY(read_row<std::int64_t>(rows::signal_request(name, request.request_id)));
+    if (done) {
+      auto known = TUTTI_TRY(read_signal(name, *done, *ctx_.rows));
+      out_.answer = announced{std::move(known.what)};
+      return unit{};
+    }
+    auto events = TUTTI_TRY(withdraw_events(name, request, ctx_, out_));
+    for (auto& event : events) {
+      event.what.seq_id = ++mem_.state.latest;
+      store(event);
+      out_.answer = announced{event.what};
+    }
+    // Not in this decision, which cannot read its own rows.
+    if (!events.empty() && !std::exchange(mem_.state.telling, true))
+      send(mem_.id, tell_signal{});
+    return unit{};
+  }
+
+  status on(const record_checks& report) {
+    // The removal of an environment finds its signals by this row.
+    if (mem_.state.latest == 0 && !model::environment_of(mem_.name()).empty())
+      write_row(rows::signal(mem_.name()), mem_.state);
+    return store_checks(mem_.name(), report, ctx_, out_);
   }
 
   status on(const watch_signal& x) {
@@ -201,6 +231,12 @@ private:
   /// A step announces an event that exists. Where `start_on` is involved, each run creates one
   /// repeat. Otherwise it is a duplicate, as in Maestro, and only its time is kept for partitions.
   status announce_again(const announce_signal& request, stored_signal event, std::int64_t number) {
+    // Each write of a table is a new version, also the second one of a run.
+    if (model::is_table_signal(mem_.name())) {
+      event.what.instance_id = model::name_uuid(fmt::format("{}:{}", event.what.instance_id, mem_.state.latest));
+      event.chain = request.chain;
+      return publish(request, std::move(event));
+    }
     auto known = read_signal(mem_.name(), number, *ctx_.rows);
     if (!known)
       return known.error();
@@ -271,7 +307,8 @@ private:
   }
 
   void answer_step(const signal_listener& by, std::int64_t number, time_ms time) {
-    send(by.who, signal_announced{by.token, by.position, number, time});
+    if (by.position != signal_listener::unawaited_write)
+      send(by.who, signal_announced{by.token, by.position, number, time});
   }
 
   // -- listeners ----------------------------------------------------------------------------------
@@ -320,7 +357,7 @@ private:
                      .trigger_uuid = to.token, .name = mem_.name(), .params = std::move(params)});
     else
       send(to.who, signal_came{to.token, to.position, mem_.name(), event.what.seq_id,
-                               std::move(params), event.chain, event.producer});
+                               std::move(params), event.chain, event.producer, 0, event.is_withdrawal});
   }
 
   // -- telling ------------------------------------------------------------------------------------
@@ -389,6 +426,8 @@ private:
       if (!listener)
         return listener.error();
       behind = key;
+      if (x.is_withdrawn || (x.is_withdrawal && !listener->wants_repeats))
+        continue;
       if (!all_hold(listener->conditions, x.what.params.value_or(model::signal_values{}),
                     date_match_of(*listener)))
         continue;

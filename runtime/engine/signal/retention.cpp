@@ -3,6 +3,7 @@
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
+#include "runtime/engine/signal/checks.hpp"
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/signal/unblocked.hpp"
@@ -127,6 +128,8 @@ result<bool> erase_signal_rows(signal_memory& mem, const surroundings& ctx, outc
     --state.listeners;
     return budget.spend(key.size());
   });
+  if (ok && budget.has_room())
+    ok = erase_all_checks(mem.name(), budget, *ctx.rows, out);
   if (!ok || !budget.has_room())
     return ok ? result<bool>{false} : ok.error();
   TUTTI_TRY(

@@ -92,7 +92,7 @@ private:
     auto found = read_signal(name_, number, rows_);
     if (!found)
       return found.error();
-    if (!all_hold(what_.conditions, found->what.params.value_or(model::signal_values{}),
+    if (!found->has_data() || !all_hold(what_.conditions, found->what.params.value_or(model::signal_values{}),
                   date_match_of(what_)))
       return false;
     search_.best = number;
@@ -114,6 +114,10 @@ private:
     auto found = model::decode<stored_signal>(**row);
     if (!found)
       return found.error();
+    if (found->is_withdrawn) {
+      search_ = {search_.newest, {}, 0};
+      return search_page{};
+    }
     out.found = std::move(*found);
     return out;
   }

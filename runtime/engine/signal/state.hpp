@@ -54,6 +54,11 @@ struct stored_signal {
   std::vector<std::string> chain{}; ///< of a repeat: `run_signals::chain` of its producer
   /// When another run announced it again without creating a repeat; 0 = never.
   time_ms refresh_time = 0;
+  bool is_withdrawn = false; ///< no listener gets it any more
+  /// It stands for the withdrawal of the earlier events with its params. Only `start_on` gets it.
+  bool is_withdrawal = false;
+
+  bool has_data() const { return !is_withdrawn && !is_withdrawal; }
 
   template <class self = stored_signal>
   static constexpr auto fields() {
@@ -62,7 +67,9 @@ struct stored_signal {
                       model::field(330, "producer", &self::producer),
                       model::field(331, "is_repeat", &self::is_repeat),
                       model::field(332, "chain", &self::chain),
-                      model::field(333, "refresh_time", &self::refresh_time));
+                      model::field(333, "refresh_time", &self::refresh_time),
+                      model::field(960, "is_withdrawn", &self::is_withdrawn),
+                      model::field(961, "is_withdrawal", &self::is_withdrawal));
   }
 };
 

@@ -424,6 +424,8 @@ struct step_state {
   /// Params of the instances that they matched, by position.
   std::vector<model::signal_values> matched;
   std::optional<model::signal_outputs> outputs;
+  /// The responses of tables that it still awaits. Absent unless its checks have been recorded.
+  std::optional<std::int64_t> pending_writes{};
   permit_state permits = permit_state::none;
   bool is_priority_limited = false; ///< by the `max_priority` of its project
   std::int64_t priority = 0;        ///< set when it asks for a permit, a slot or a worker
@@ -496,6 +498,7 @@ struct step_state {
       field(41, "at_breakpoint", &self::at_breakpoint),
       field(42, "dependencies", &self::dependencies), field(43, "matched", &self::matched),
       field(44, "outputs", &self::outputs), field(45, "permits", &self::permits),
+      field(960, "pending_writes", &self::pending_writes),
       field(400, "priority", &self::priority), field(150, "external_id", &self::external_id),
       field(46, "http", &self::http), field(47, "pod", &self::pod),
       field(680, "executor_pod", &self::executor_pod), field(50, "artifacts", &self::artifacts),

@@ -1,10 +1,18 @@
-/// Reports to the workflow which datasets a step has read and written, for lineage.
+/// Turns the data report of a step into links, check results and the events of its tables.
 
 #include "runtime/base/text.hpp"
+#include "runtime/base/warning_reasons.hpp"
 #include "runtime/engine/index/datasets.hpp"
+#include "runtime/engine/keys/run_partition.hpp"
+#include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/params/supplied_params.hpp"
+#include "runtime/engine/signal/checks.hpp"
+#include "runtime/engine/step/announcements.hpp"
 #include "runtime/engine/step/key_reports.hpp"
 #include "runtime/engine/step/processor.hpp"
+#include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/environments/names.hpp"
+#include "runtime/model/signals/signal_flaws.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -16,6 +24,9 @@ namespace {
 
 /// Of an array param, the elements that are looked for in the names of datasets.
 constexpr std::size_t selector_elements_max = 1000;
+/// Each response rewrites the attempt, so a step with many tables awaits only the last ones.
+constexpr std::size_t awaited_writes_max = 16;
+constexpr std::size_t protocol_5_datasets_max = 200;
 
 /// `_shop_orders_eu_` for `shop.Orders_eu`, so that a search finds only whole words.
 std::string delimited_words(const std::string& name) {
@@ -61,23 +72,174 @@ std::uint64_t table_selector(const run_context& run, const datasets_used& report
   return selector;
 }
 
+class dataset_reporter {
+public:
+  dataset_reporter(const step_memory& mem, model::data_report report, bool has_failed, const surroundings& ctx, outcome& out)
+    : mem_(mem), report_(std::move(report)), has_failed_(has_failed), ctx_(ctx), out_(out) {}
+
+  /// Gives the tables their stored names, and removes those that the owner cannot announce.
+  /// Returns a warning, or an empty string.
+  result<std::string> admit_tables() {
+    std::string warning;
+    if (report_.is_truncated)
+      warning = "The step has reported more than 10,000 datasets or 4 MiB of links and checks. The rest is not recorded; split the step.";
+    for (auto* list : {&report_.reads, &report_.writes})
+      for (auto& dataset : *list) {
+        dataset.table = model::name_used_by(mem_.run->defining_workflow(), dataset.table);
+        const auto admitted = admit(dataset);
+        if (admitted)
+          continue;
+        if (admitted.error().code != ec::forbidden && admitted.error().code != ec::bad_request)
+          return admitted.error();
+        warning = fmt::format("[{}] is not announced: {}", std::exchange(dataset.table, {}), admitted.error().message);
+        dataset.partition.reset();
+      }
+    return warning;
+  }
+
+  void send_checks(const std::vector<model::signal_output>& outputs) {
+    std::set<model::dataset> written;
+    for (const auto& dataset : report_.writes) {
+      written.insert(dataset.id());
+      send_checks_of(dataset, outputs);
+    }
+    for (const auto& dataset : report_.reads)
+      if (!written.contains(dataset.id()))
+        send_checks_of(dataset, outputs);
+    if (report_.writes.empty())
+      for (const auto& output : outputs)
+        if (std::ranges::count(report_.reads, output.name, &model::reported_dataset::table) == 0)
+          send_results({.signal = output.name}, partition_, report_.checks[{}]);
+  }
+
+  /// Skips the tables that the step announces itself. Returns the number of responses to await.
+  std::int64_t announce_tables(const std::vector<model::signal_output>& outputs) {
+    std::vector<model::signal_output> events;
+    for (const auto& dataset : report_.writes)
+      if (!dataset.table.empty() && std::ranges::count(outputs, dataset.table, &model::signal_output::name) == 0) {
+        events.emplace_back().name = dataset.table;
+        events.back().params = dataset.partition.value_or(partition_);
+      }
+    const auto awaited = std::min(events.size(), awaited_writes_max);
+    for (std::size_t i = 0; i < events.size(); ++i)
+      announce_output(mem_, events[i],
+                      i + awaited < events.size() ? signal_listener::unawaited_write : signal_listener::awaited_write, out_);
+    // A key lists few events, and must keep capacity for those of `announce`.
+    events.resize(awaited);
+    report_outputs(mem_, events, out_);
+    return static_cast<std::int64_t>(awaited);
+  }
+
+  void send_links() {
+    if (report_.reads.empty() && report_.writes.empty())
+      return;
+    const auto run = reporting_run(mem_);
+    datasets_used links{.instance_id = run.instance_id,
+                        .step_id = mem_.id.step_id,
+                        .inputs = report_.reads,
+                        .outputs = report_.writes,
+                        .run_id = run.run_id,
+                        .has_failed = has_failed_};
+    links.selector = table_selector(*mem_.run, links);
+    if (mem_.run->is_call())
+      links.driver_step_id = defining_step(mem_.run->loop->spec).step_id;
+    send(out_, workflow_entity(run.workflow_id), std::move(links));
+  }
+
+  void send_protocol_5_links() {
+    for (auto* list : {&report_.reads, &report_.writes}) {
+      list->resize(std::min(list->size(), protocol_5_datasets_max));
+      for (auto& dataset : *list)
+        dataset = {.name_space = dataset.name_space, .name = dataset.name};
+    }
+    if (!has_failed_ && is_production_)
+      send_links();
+  }
+
+private:
+  status admit(model::reported_dataset& dataset) const {
+    if (dataset.table.empty())
+      return unit{};
+    if (dataset.partition)
+      for (auto& [name, key] : *dataset.partition) {
+        const auto value = std::visit([](const auto& own) { return model::value{own}; }, key.v);
+        if (value == model::value{std::string{}})
+          return bad_request("[" + name + "] of its partition must be a string or an integer");
+        key.origin = model::origin::passed_on(origin_of_reported(value, *mem_.run, mem_.params.get()), value);
+      }
+    model::signal_instance event;
+    event.name = dataset.table;
+    event.params = dataset.partition.value_or(partition_);
+    if (auto violation = model::instance_flaw(event))
+      return bad_request(std::move(*violation));
+    return require_signal_right(*ctx_.options, mem_.run->properties().owner, dataset.table);
+  }
+
+  void send_checks_of(const model::reported_dataset& dataset, const std::vector<model::signal_output>& outputs) {
+    if (!dataset.is_checked || (dataset.table.empty() && !is_production_))
+      return;
+    const auto own = std::ranges::find(outputs, dataset.table, &model::signal_output::name);
+    send_results(subject_of(dataset),
+                 own == outputs.end() ? dataset.partition.value_or(partition_) : own->params.value_or(model::signal_values{}),
+                 report_.checks.at(dataset.id()));
+  }
+
+  void send_results(const check_subject& subject, model::signal_values partition, std::vector<model::data_check> checks) {
+    const auto run = reporting_run(mem_);
+    checks.resize(std::min(checks.size(), partition_checks::results_max));
+    record_checks results{.dataset = subject.dataset,
+                          .partition = std::move(partition),
+                          .origin = {.step = mem_.id,
+                                     .run = instance_entity(run.workflow_id, run.instance_id, run.run_id),
+                                     .version_id = mem_.run->version_id(),
+                                     .time = ctx_.now},
+                          .checks = std::move(checks),
+                          .has_failed = has_failed_};
+    // Many partitions of one table each get all its checks.
+    result_bytes_ += model::encode(results).size();
+    if (result_bytes_ <= 2 * model::data_report::bytes_max)
+      send(out_, signal_entity(subject.signal), std::move(results));
+  }
+
+  const step_memory& mem_;
+  model::data_report report_;
+  bool has_failed_;
+  const surroundings& ctx_;
+  outcome& out_;
+  model::signal_values partition_ = partition_of_run(*mem_.run);
+  bool is_production_ = model::environment_of(mem_.run->defining_workflow()).empty();
+  std::size_t result_bytes_ = 0;
+};
+
 } // namespace
 
-void step_processor::report_datasets() {
-  auto datasets = model::datasets_of(mem_.state.artifacts);
-  if ((datasets.inputs.empty() && datasets.outputs.empty()) || mem_.run->properties().trial
-      || !model::environment_of(mem_.run->defining_workflow()).empty())
+void step_processor::report_datasets(bool has_failed) {
+  auto& state = mem_.state;
+  auto report = model::data_report_of(state.artifacts);
+  if (!report || mem_.run->properties().trial)
     return;
-  const auto run = reporting_run(mem_);
-  datasets_used report{.instance_id = run.instance_id,
-                       .step_id = mem_.id.step_id,
-                       .inputs = std::move(datasets.inputs),
-                       .outputs = std::move(datasets.outputs)};
-  report.run_id = run.run_id;
-  report.selector = table_selector(*mem_.run, report);
-  if (mem_.run->is_call())
-    report.driver_step_id = defining_step(mem_.run->loop->spec).step_id;
-  send(workflow_entity(run.workflow_id), std::move(report));
+  const auto has_checks = !report->checks.empty();
+  dataset_reporter reporter{mem_, std::move(*report), has_failed, ctx_, out_};
+  if (!all_speak(protocol_6, ctx_))
+    return reporter.send_protocol_5_links();
+  const auto warning = reporter.admit_tables();
+  if (!warning) {
+    broken_ = warning.error();
+    return;
+  }
+  if (!warning->empty())
+    step_attempt{*this}.warn(warning_reason::data_report, *warning);
+  auto outputs = state.outputs ? *state.outputs->outputs : std::vector<model::signal_output>{};
+  if (has_failed && has_checks)
+    if (auto planned = all_outputs())
+      outputs = std::move(*planned);
+  reporter.send_links();
+  reporter.send_checks(outputs);
+  state.pending_writes = has_failed ? 0 : reporter.announce_tables(outputs);
+  changed_ = true;
+  // The work is done, so no timeout applies to the wait for its tables.
+  clear_timer(timer_kind::step_timeout, state.timeout_due);
+  clear_timer(timer_kind::sleep, state.wake_due);
 }
 
 } // namespace tutti::engine

@@ -60,8 +60,11 @@ void step_processor::succeed() {
       return end(step_status::unsatisfied);
   }
   move(step_status::finishing);
-  report_datasets();
-  if (!announce_outputs())
+  const auto has_outputs = announce_outputs();
+  if (broken_ || mem_.state.state.status != step_status::finishing)
+    return;
+  report_datasets(false);
+  if (!has_outputs && mem_.state.pending_writes.value_or(0) == 0)
     end(step_status::succeeded);
 }
 
@@ -167,6 +170,8 @@ void step_processor::end(step_status as) {
   if (awaits_calls)
     return driver().end_after_calls(as);
   add_exit_code(as);
+  if (as != step_status::succeeded && !mem_.state.pending_writes)
+    report_datasets(true);
   if (model::is_complete(as))
     evaluate_conditions(as != step_status::unsatisfied);
   report_past_state(mem_, is_passed_over_, out_);

@@ -53,9 +53,12 @@ void step_processor::record_status_event() {
   if (event->result == event_result::failed)
     event->failure = failure_text(attempt);
   if (event->result != event_result::none) {
-    auto datasets = model::datasets_of(attempt.artifacts);
-    event->inputs = std::move(datasets.inputs);
-    event->outputs = std::move(datasets.outputs);
+    constexpr std::size_t listed_max = 200;
+    const auto report = model::data_report_of(attempt.artifacts).value_or(model::data_report{});
+    for (std::size_t i = 0; i < std::min(report.reads.size(), listed_max); ++i)
+      event->inputs.push_back(report.reads[i].id());
+    for (std::size_t i = 0; i < std::min(report.writes.size(), listed_max); ++i)
+      event->outputs.push_back(report.writes[i].id());
   }
   record_event(std::move(*event), ctx_, out_);
 }

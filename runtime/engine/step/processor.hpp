@@ -117,7 +117,7 @@ private:
   result<model::signal_dependency>
   evaluate_dependency(const model::signal_dependency_definition& x);
   bool has_signals();
-  void report_datasets();
+  void report_datasets(bool has_failed);
   void forget_signals();
   void go_on_behind_signals();
   void take_dynamic_outputs();

@@ -4,6 +4,7 @@
 #include "runtime/engine/signal/event_text.hpp"
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/state/earlier_runs.hpp"
+#include "runtime/engine/step/announcements.hpp"
 #include "runtime/engine/step/key_reports.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/questions.hpp"
@@ -12,6 +13,7 @@
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/signals/signal_flaws.hpp"
+#include "runtime/model/signals/table_names.hpp"
 
 #include <algorithm>
 
@@ -135,7 +137,7 @@ step_processor::evaluate_dependency(const model::signal_dependency_definition& x
   if (!values)
     return values.error();
   model::signal_dependency out;
-  out.name = model::name_used_by(mem_.run->defining_workflow(), text_of(*values, name_key));
+  out.name = model::name_used_by(mem_.run->defining_workflow(), model::canonical_signal_name(text_of(*values, name_key)));
   out.status = signal_match_status::pending;
   if (!x.match_params)
     return out;
@@ -269,18 +271,6 @@ void step_processor::on(const bypass_signals& x) {
 
 namespace {
 
-/// Where a signal comes from, for whoever asks for its origin.
-model::raw_json source_of(const step_memory& mem) {
-  model::signal_instance_source out;
-  out.workflow_id = mem.id.workflow_id;
-  out.workflow_instance_id = mem.id.instance_id;
-  out.workflow_run_id = mem.id.run_id;
-  out.step_id = mem.id.step_id;
-  out.step_attempt_id = mem.state.attempt;
-  out.step_instance_id = mem.state.step_instance_id;
-  return {model::json_text(out)};
-}
-
 /// The entries of a MAP that a job reports, which may be no more than a literal.
 model::value_map entries_of(const model::param& x) {
   if (auto* all = x.evaluated_result ? x.evaluated_result->as<model::value_map>() : nullptr)
@@ -297,7 +287,7 @@ model::value_map entries_of(const model::param& x) {
 model::signal_output dynamic_output(const model::param& x, const step_memory& mem) {
   auto all = entries_of(x);
   model::signal_output out;
-  out.name = model::name_used_by(mem.run->defining_workflow(), text_of(all, name_key));
+  out.name = model::name_used_by(mem.run->defining_workflow(), model::canonical_signal_name(text_of(all, name_key)));
   for (auto& [name, value] : all) {
     if (name == name_key)
       continue;
@@ -326,13 +316,6 @@ void report_duplicates(outcome& out, const step_memory& mem, duplicate_outputs f
                        .step_id = mem.id.step_id});
 }
 
-status require_signal_right(const engine_options& options, const std::string& owner,
-                            const std::string& name) {
-  if (!options.checks_rights())
-    return unit{};
-  return options.require_of_user(owner, {access::role::run, access::resource::signal, name});
-}
-
 } // namespace
 
 result<model::signal_output>
@@ -353,7 +336,7 @@ step_processor::evaluate_output(const model::signal_output_definition& x) {
   if (!values)
     return values.error();
   model::signal_output out;
-  out.name = model::name_used_by(mem_.run->defining_workflow(), text_of(*values, name_key));
+  out.name = model::name_used_by(mem_.run->defining_workflow(), model::canonical_signal_name(text_of(*values, name_key)));
   for (auto& [name, value] : *values) {
     if (name == name_key)
       continue;
@@ -439,23 +422,11 @@ bool step_processor::announce_outputs() {
   clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
   clear_timer(timer_kind::sleep, mem_.state.wake_due);
   std::int64_t position = 0;
-  for (auto& x : *outputs) {
-    announce_signal order;
-    order.by = signal_listener{mem_.id, mem_.state.step_uuid, position++};
-    order.producer = top_level_run(mem_);
-    if (const auto& signals = mem_.run->signals())
-      order.chain = signals->chain;
-    order.what.name = x.name;
-    order.what.params = x.params;
-    order.what.payload = x.payload;
-    if (!order.what.payload)
-      order.what.payload.emplace();
-    order.what.payload->set("signal_source", source_of(mem_));
-    send(signal_entity(x.name), std::move(order));
-  }
+  for (const auto& output : *outputs)
+    announce_output(mem_, output, position++, out_);
   mem_.state.outputs.emplace();
   mem_.state.outputs->outputs = std::move(*outputs);
-  report_outputs(mem_, out_);
+  report_outputs(mem_, *mem_.state.outputs->outputs, out_);
   report_announced_names(mem_, ctx_, out_);
   changed_ = true;
   return true;
@@ -463,14 +434,23 @@ bool step_processor::announce_outputs() {
 
 void step_processor::on(const signal_announced& x) {
   auto& state = mem_.state;
-  if (state.state.status != step_status::finishing || x.token != state.step_uuid || !state.outputs)
+  if (state.state.status != step_status::finishing || x.token != state.step_uuid)
     return;
-  auto& all = *state.outputs->outputs;
-  auto& one = all.at(static_cast<std::size_t>(x.position));
-  one.signal_id = x.seq_id;
-  if (x.time != 0)
-    one.announce_time = x.time;
   changed_ = true;
+  if (x.position == signal_listener::awaited_write) {
+    invariant(state.pending_writes > 0, "each awaited table responds once");
+    --*state.pending_writes;
+  } else if (state.outputs) {
+    auto& one = state.outputs->outputs->at(static_cast<std::size_t>(x.position));
+    one.signal_id = x.seq_id;
+    if (x.time != 0)
+      one.announce_time = x.time;
+  }
+  if (state.pending_writes > 0)
+    return;
+  if (!state.outputs)
+    return end(step_status::succeeded);
+  const auto& all = *state.outputs->outputs;
   if (!std::all_of(all.begin(), all.end(), [](auto& y) { return y.signal_id.has_value(); }))
     return;
   state.outputs->info = model::log_event(ctx_.now, model::log_level::info,

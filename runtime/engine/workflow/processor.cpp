@@ -92,7 +92,7 @@ status workflow_processor::finish() {
 status workflow_processor::on(const datasets_used& report) {
   if (state_.latest_version == 0)
     return unit{};
-  return index_datasets(state_.workflow_id, report, ctx_.now, *ctx_.rows, out_.rows);
+  return index_datasets(state_.workflow_id, report, ctx_, out_.rows);
 }
 
 void workflow_processor::on(const signals_dropped& event) {

@@ -2,6 +2,7 @@
 
 #include "runtime/engine/graph/restart_path.hpp"
 #include "runtime/engine/job/isolation.hpp"
+#include "runtime/engine/keys/run_partition.hpp"
 #include "runtime/engine/params/outer_params.hpp"
 #include "runtime/engine/params/param_rules.hpp"
 #include "runtime/engine/params/param_schema.hpp"
@@ -79,6 +80,8 @@ loop_spec make_loop_spec(const step_memory& mem, const std::string& inline_id,
   spec.properties.inherits_fail_on_warning = fails_on_warning(run);
   spec.properties.alerting_owner = alerting_owner_of(run);
   spec.properties.run_as = run_as_of(mem);
+  if (auto keys = partition_keys_of(run); !keys.empty())
+    spec.properties.partition_keys = std::move(keys);
   if (const auto& link = definition.job_template) {
     spec.template_outputs = link->outputs;
     spec.body.param_schema = link->param_schema;
