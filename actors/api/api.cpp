@@ -4,6 +4,7 @@
 #include "actors/api/blobs/routes.hpp"
 #include "actors/api/cache/routes.hpp"
 #include "actors/api/coordination/declarations.hpp"
+#include "actors/api/coordination/withdrawals.hpp"
 #include "actors/api/dynamic/routes.hpp"
 #include "actors/api/environments/routes.hpp"
 #include "actors/api/executors/routes.hpp"
@@ -54,6 +55,7 @@ api::api(api_deps deps) {
   add_template_routes(*table, shared);
   add_signal_routes(*table, shared);
   add_declaration_routes(*table, shared);
+  add_withdrawal_route(*table, shared);
   add_output_data_routes(*table, shared);
   add_blob_routes(*table, shared);
   add_checkpoint_routes(*table, shared);

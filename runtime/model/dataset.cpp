@@ -154,7 +154,8 @@ private:
 
   void add_checks(check_status outcome) {
     for (const auto& item : elements(checks_)) {
-      if (name_of(field_of(item, "status")) != check_status_names.at(static_cast<std::size_t>(outcome)))
+      if (name_of(field_of(item, "status"))
+          != check_status_names.at(static_cast<std::size_t>(outcome)))
         continue;
       const data_check check{.name = prose_of(field_of(item, "name")),
                              .status = outcome,

@@ -35,13 +35,16 @@ struct reported_dataset {
   bool is_checked = false;
 
   dataset id() const { return {.name_space = name_space, .name = name}; }
+
   bool operator==(const reported_dataset&) const = default;
 
   template <class Self = reported_dataset>
   static constexpr auto fields() {
     return field_list(field(1, "namespace", &Self::name_space), field(2, "name", &Self::name),
-                      field(960, "table", &Self::table), field(961, "description", &Self::description),
-                      field(962, "inputs", &Self::inputs), field(963, "partition", &Self::partition),
+                      field(960, "table", &Self::table),
+                      field(961, "description", &Self::description),
+                      field(962, "inputs", &Self::inputs),
+                      field(963, "partition", &Self::partition),
                       field(964, "is_checked", &Self::is_checked));
   }
 };

@@ -65,7 +65,8 @@ void announce(const api_deps& deps, const request& asked, responder to) {
   auto body = read_body<model::signal_create_request>(asked, "SignalCreateRequest");
   if (!body)
     return to(to_response(body.error()));
-  body->name = model::name_in_environment(asked.environment, model::canonical_signal_name(body->name));
+  body->name = model::name_in_environment(asked.environment,
+                                          model::canonical_signal_name(body->name));
   if (auto flaw = model::name_flaw(body->name))
     return to(to_response({ec::bad_request, validation_failure, {"name " + *flaw}}));
   if (auto ok = require(asked, {access::role::run, access::resource::signal, body->name}); !ok)

@@ -3,6 +3,7 @@
 #include "actors/api/deployments/documents.hpp"
 #include "actors/api/deployments/responses.hpp"
 #include "actors/api/environments/deployment.hpp"
+#include "actors/api/environments/selection.hpp"
 #include "actors/api/projects/deployed_names.hpp"
 #include "actors/api/projects/ownership.hpp"
 #include "actors/api/runs/retention_guard.hpp"
@@ -19,6 +20,7 @@
 #include "runtime/engine/plan/push_plan.hpp"
 #include "runtime/engine/signal/source/state.hpp"
 #include "runtime/engine/state/retention_policy.hpp"
+#include "runtime/engine/views/catalog/unwritten_tables.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/connections/public_view.hpp"
 #include "runtime/model/environments/names.hpp"
@@ -236,6 +238,22 @@ private:
     std::ranges::move(identity_warnings(deps_, body.workflow), out);
     std::ranges::move(provider_warnings(deps_, body), out);
     std::ranges::move(risky_setting_hints(body), out);
+    auto rows = deps_.rows;
+    rows.visible = visibility_in({}, req_.rights);
+    const auto is_deployed = [this](const std::string& table) { return may_write(table); };
+    std::ranges::move(engine::views::unwritten_table_warnings(rows, body.workflow, is_deployed),
+                      out);
+  }
+
+  /// A large project is not searched for each of its tables.
+  bool may_write(const std::string& table) const {
+    constexpr std::size_t searched_objects_max = 200;
+    return draft_.objects.size() > searched_objects_max
+           || std::ranges::any_of(draft_.objects, [&](const engine::project_object& object) {
+                const auto* packed = std::get_if<engine::packed_push>(&object.definition);
+                const auto push = packed ? packed->unpack() : error{};
+                return push && engine::views::may_write_table(push->request.workflow, table);
+              });
   }
 
   /// Removing a setting takes the same permission as changing it.

@@ -258,13 +258,13 @@ ordered_map<std::string> read_partition_params(filter_reader& filters) {
 
 json_result survey_partitions(survey_call& call) {
   auto& filters = call.filters;
-  const survey::partition_query query{.signal = model::canonical_signal_name(filters.text("signal")),
-                                      .key = filters.text("key"),
-                                      .range = read_key_range(filters),
-                                      .params = read_partition_params(filters),
-                                      .first = static_cast<std::size_t>(
-                                        filters.number("first", 100, 1, 1000)),
-                                      .now = call.deps.now()};
+  const survey::partition_query query{
+    .signal = model::canonical_signal_name(filters.text("signal")),
+    .key = filters.text("key"),
+    .range = read_key_range(filters),
+    .params = read_partition_params(filters),
+    .first = static_cast<std::size_t>(filters.number("first", 100, 1, 1000)),
+    .now = call.deps.now()};
   if (query.signal.empty())
     filters.refuse("signal", query.signal, "the name of a signal");
   const auto ok = filters.check();
@@ -273,12 +273,12 @@ json_result survey_partitions(survey_call& call) {
 
 json_result survey_partition_grid(survey_call& call) {
   auto& filters = call.filters;
-  const survey::partition_query query{.signal = model::canonical_signal_name(filters.text("signal")),
-                                      .range = read_key_range(filters),
-                                      .first = static_cast<std::size_t>(
-                                        filters.number("first", 100, 1, 2000)),
-                                      .now = call.deps.now(),
-                                      .cursor = filters.text("cursor")};
+  const survey::partition_query query{
+    .signal = model::canonical_signal_name(filters.text("signal")),
+    .range = read_key_range(filters),
+    .first = static_cast<std::size_t>(filters.number("first", 100, 1, 2000)),
+    .now = call.deps.now(),
+    .cursor = filters.text("cursor")};
   if (query.signal.empty())
     filters.refuse("signal", query.signal, "the name of a signal");
   const auto ok = filters.check();

@@ -1,5 +1,6 @@
 #include "actors/api/system/declared_responses.hpp"
 
+#include "actors/api/coordination/withdrawals.hpp"
 #include "actors/api/deployments/consequence.hpp"
 #include "actors/api/environments/responses.hpp"
 #include "actors/api/executors/responses.hpp"
@@ -30,6 +31,7 @@ void add_declared_schemas(boost::json::object& schemas) {
     &table_of<engine::views::usages_response>(),
     &table_of<engine::views::project_files_response>(),
     &table_of<dangling_name>(),
+    &table_of<withdrawal_response>(),
     &table_of<join_token_response>(),
     &table_of<deployment_consequence>(),
     &table_of<template_history_response>(),

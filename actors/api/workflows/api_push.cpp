@@ -1,5 +1,6 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/api/environments/bodies.hpp"
+#include "actors/api/environments/selection.hpp"
 #include "actors/api/preconditions.hpp"
 #include "actors/api/projects/calendars.hpp"
 #include "actors/api/projects/ownership.hpp"
@@ -29,6 +30,7 @@
 #include "runtime/dsl/places.hpp"
 #include "runtime/engine/definition/trial.hpp"
 #include "runtime/engine/params/param_schema.hpp"
+#include "runtime/engine/views/catalog/unwritten_tables.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/params/timed_evaluator.hpp"
 
@@ -265,6 +267,10 @@ dsl::scoped_warnings warnings_of_steps(const submission& x) {
   if (const auto& calendar = x.body.workflow.calendar)
     if (auto warning = calendar->expiry_warning(x.deps->now()))
       out.push_back(*std::move(warning));
+  auto rows = x.deps->rows;
+  rows.visible = visibility_in(x.asked.environment, x.asked.rights);
+  std::ranges::move(engine::views::unwritten_table_warnings(rows, x.body.workflow),
+                    std::back_inserter(out));
   if (!x.ids.warning.empty())
     out.push_back(x.ids.warning);
   return warnings;

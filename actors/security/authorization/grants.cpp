@@ -83,8 +83,13 @@ bool holds(const actors::record_table& grants, const access::identity& who,
            const access::right& wanted, const access::workflow_facts& facts) {
   if (who.admin || (facts.internal_id != 0 && access::role_by_workflow(who, facts) >= wanted.level))
     return true;
+  // A wildcard also covers the tables of connections with longer names.
   if (wanted.on == access::resource::signal && model::is_table_signal(wanted.name)
-      && holds(grants, who, {wanted.level, access::resource::connection, model::connection_of_table(wanted.name)}, facts))
+      && !wanted.name.ends_with('*')
+      && holds(grants, who,
+               {wanted.level, access::resource::connection,
+                model::connection_of_table(wanted.name)},
+               facts))
     return true;
   if (const auto project = model::project_of_owner(who.user);
       project && project_holds(grants, *project, wanted, facts))

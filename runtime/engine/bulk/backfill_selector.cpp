@@ -168,6 +168,8 @@ result<bulk_page> next_backfill_page(const sweep_context& sweep, backfill_select
       && backfill.pending + backfill.queued >= backfill_backlog_pages * spec.page_size)
     return bulk_page{.wait_ms = backfill_page_wait_ms};
   auto plan = TUTTI_TRY(plan_swept_page(sweep, selector, backfill));
+  if (plan.refusal)
+    return *plan.refusal;
   std::erase_if(plan.slots, [](const auto& slot) { return slot.status == key_status::future; });
   if (plan.slots.empty())
     return bulk_page{};

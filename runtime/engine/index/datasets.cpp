@@ -106,8 +106,9 @@ void add_dataset_links(dataset_links& all, const datasets_used& report, dataset_
       link.dataset.partition.reset();
       link.writes = writes;
       const auto known = positions.find({writes, dataset.id()});
-      const auto next_bytes = bytes + model::encode(link).size()
-        - (known == positions.end() ? 0 : model::encode(all.links[known->second]).size());
+      const auto next_bytes
+        = bytes + model::encode(link).size()
+          - (known == positions.end() ? 0 : model::encode(all.links[known->second]).size());
       if (next_bytes > std::max(bytes, dataset_links_bytes_max))
         continue;
       bytes = next_bytes;
@@ -208,7 +209,8 @@ result<dataset_links> read_dataset_links(const std::string& workflow_id, const r
   return all;
 }
 
-status index_datasets(const std::string& workflow_id, const datasets_used& report, const surroundings& ctx, std::vector<row_change>& out) {
+status index_datasets(const std::string& workflow_id, const datasets_used& report,
+                      const surroundings& ctx, std::vector<row_change>& out) {
   const auto& reader = *ctx.rows;
   const auto before = TUTTI_TRY(read_dataset_links(workflow_id, reader));
   const auto run = TUTTI_TRY(
@@ -221,13 +223,14 @@ status index_datasets(const std::string& workflow_id, const datasets_used& repor
                   : has_made_all_calls(before, workflow_id, report, version_id, reader));
   auto after = before;
   const auto is_by_step = all_speak(protocol_6, ctx);
-  const dataset_link common{.step_id = report.step_id,
-                            .instance_id = report.instance_id,
-                            .time = report.has_failed ? 0 : ctx.now,
-                            .version_id = version_id,
-                            .selector = report.selector,
-                            .driver_step_id = report.driver_step_id,
-                            .report_size = is_by_step ? std::ssize(report.inputs) + std::ssize(report.outputs) : 0};
+  const dataset_link common{
+    .step_id = report.step_id,
+    .instance_id = report.instance_id,
+    .time = report.has_failed ? 0 : ctx.now,
+    .version_id = version_id,
+    .selector = report.selector,
+    .driver_step_id = report.driver_step_id,
+    .report_size = is_by_step ? std::ssize(report.inputs) + std::ssize(report.outputs) : 0};
   const auto allowance = sum_of_largest_reports(before, common);
   add_dataset_links(after, report, common);
   if (!report.has_failed) {

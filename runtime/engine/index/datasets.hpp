@@ -15,14 +15,17 @@ struct dataset_link {
   std::string step_id{};
   bool writes = false;
   std::int64_t instance_id = 0;
-  time_ms time = 0; ///< 0 = only failed attempts have reported it
+  time_ms time = 0;             ///< 0 = only failed attempts have reported it
   std::int64_t version_id = 0;  ///< 0 = unknown
   std::uint64_t selector = 0;   ///< as in `datasets_used`
   std::string driver_step_id{}; ///< as in `datasets_used`
   /// The most datasets that a report with this link has had; 0 = it is from before protocol 6.
   std::int64_t report_size = 0;
 
-  const std::string& defining_step() const { return driver_step_id.empty() ? step_id : driver_step_id; }
+  const std::string& defining_step() const {
+    return driver_step_id.empty() ? step_id : driver_step_id;
+  }
+
   bool operator==(const dataset_link&) const = default;
 
   template <class Self = dataset_link>
@@ -33,7 +36,8 @@ struct dataset_link {
                       field(4, "instance_id", &Self::instance_id), field(5, "time", &Self::time),
                       field(6, "version_id", &Self::version_id),
                       field(7, "selector", &Self::selector),
-                      field(8, "driver_step_id", &Self::driver_step_id), field(960, "report_size", &Self::report_size));
+                      field(8, "driver_step_id", &Self::driver_step_id),
+                      field(960, "report_size", &Self::report_size));
   }
 };
 
@@ -53,7 +57,8 @@ result<dataset_links> read_dataset_links(const std::string& workflow_id, const r
 
 /// Adds the links of the report. They replace the step's files of other instances, and its tables
 /// of other versions unless a param selects them. The iterations of one instance add up.
-status index_datasets(const std::string& workflow_id, const datasets_used& report, const surroundings& ctx, std::vector<row_change>& out);
+status index_datasets(const std::string& workflow_id, const datasets_used& report,
+                      const surroundings& ctx, std::vector<row_change>& out);
 
 /// Removes the links of steps that `definition` no longer has; all of them if it is null.
 status prune_datasets(const std::string& workflow_id, const model::workflow* definition,

@@ -47,6 +47,16 @@ public:
     return unit{};
   }
 
+  status adopt(expected_key& key, key_record record) const {
+    key.key = record.key;
+    key.record = std::move(record);
+    const auto before = std::exchange(key.status, key_status::missing);
+    TUTTI_TRY(take_record(key));
+    if (!key.served())
+      key.status = before;
+    return unit{};
+  }
+
   key_source source;
   key_selection selection;
   expected_times times;
@@ -185,6 +195,10 @@ result<expected_key> expected_keys::at(key_cursor time) {
   auto key = walk_->times.at(time);
   TUTTI_TRY(walk_->resolve(key));
   return key;
+}
+
+status expected_keys::adopt(expected_key& key, key_record record) {
+  return walk_->adopt(key, std::move(record));
 }
 
 void expected_keys::seek(time_ms begin, time_ms end) {

@@ -98,6 +98,9 @@ public:
   /// @pre the time is of a trigger of the definition, and the selection is not `daily`
   result<expected_key> at(key_cursor time);
 
+  /// Gives a missing key the state of a record of the same date that has other values.
+  status adopt(expected_key& key, key_record record);
+
   /// Starts again with another range.
   void seek(time_ms begin, time_ms end);
 

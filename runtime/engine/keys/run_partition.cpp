@@ -1,6 +1,6 @@
 #include "runtime/engine/keys/run_partition.hpp"
 
-#include "runtime/cron/periods.hpp"
+#include "runtime/cron/wall_time.hpp"
 #include "runtime/engine/start/key_defaults.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
@@ -12,7 +12,8 @@ namespace tutti::engine {
 
 namespace {
 
-std::optional<model::signal_value> partition_value_of(const run_context& run, std::string_view name) {
+std::optional<model::signal_value> partition_value_of(const run_context& run,
+                                                      std::string_view name) {
   const auto* param = run.params().find(name);
   if (!param || !param->evaluated_result)
     return std::nullopt;

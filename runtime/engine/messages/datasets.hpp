@@ -22,7 +22,7 @@ struct datasets_used {
   /// A digest of the params whose values occur in the names of its tables; 0 = there are none.
   std::uint64_t selector = 0;
   std::string driver_step_id{}; ///< of a dynamic call: the step of the definition that has made it
-  bool has_failed = false; ///< the lists may be partial, so they replace no link; protocol 6
+  bool has_failed = false;      ///< the lists may be partial, so they replace no link; protocol 6
 
   template <class Self = datasets_used>
   static constexpr auto fields() {
@@ -31,7 +31,8 @@ struct datasets_used {
                       field(2, "step_id", &Self::step_id), field(3, "inputs", &Self::inputs),
                       field(4, "outputs", &Self::outputs), field(5, "run_id", &Self::run_id),
                       field(6, "selector", &Self::selector),
-                      field(7, "driver_step_id", &Self::driver_step_id), field(960, "has_failed", &Self::has_failed));
+                      field(7, "driver_step_id", &Self::driver_step_id),
+                      field(960, "has_failed", &Self::has_failed));
   }
 };
 
@@ -74,7 +75,9 @@ struct record_checks {
 /// A client takes back the events of a signal that have these params. The response is `announced`,
 /// with the last event that records the withdrawal. Stored.
 struct withdraw_partition {
-  static constexpr message_traits traits{.name = "withdraw_partition", .protocol = 6, .idempotent = true};
+  static constexpr message_traits traits{.name = "withdraw_partition",
+                                         .protocol = 6,
+                                         .idempotent = true};
 
   model::signal_values params{};
   std::string request_id{};

@@ -72,7 +72,10 @@ bool uses_new_windows(const message& request) {
 /// The protocol that the fields of a message require. A field that the previous release must not
 /// ignore is listed here until the next release.
 std::uint64_t protocol_of_content(const message& request) {
-  if (const auto* start = request.get_if<start_backfill>(); start && (start->feed || std::ranges::any_of(start->times, [](const auto& time) { return time.event_params.has_value(); })))
+  if (const auto* start = request.get_if<start_backfill>();
+      start && (start->feed || std::ranges::any_of(start->times, [](const auto& time) {
+                  return time.event_params.has_value();
+                })))
     return protocol_6;
   if (const auto* accept = request.get_if<accept_deployment>();
       accept && accept->planned.is_published)

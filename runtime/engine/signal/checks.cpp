@@ -54,19 +54,23 @@ std::string check_position(const std::string& dataset, const model::signal_value
   return position;
 }
 
-std::set<std::string> check_keys(const std::string& signal, const std::string& position, const partition_checks& checks) {
+std::set<std::string> check_keys(const std::string& signal, const std::string& position,
+                                 const partition_checks& checks) {
   if (checks.results.empty())
     return {};
   std::set keys{check_rows(signal, check_row::results).key + position,
                 check_rows(signal, check_row::time).number(checks.time).key + position};
   const auto worst = checks.results.front().check.status;
   if (worst != model::check_status::passed)
-    keys.insert(check_rows(signal, worst == model::check_status::failed ? check_row::failed : check_row::warned).key + position);
+    keys.insert(check_rows(signal, worst == model::check_status::failed ? check_row::failed
+                                                                        : check_row::warned)
+                  .key
+                + position);
   return keys;
 }
 
-void replace_checks(const std::string& signal, const std::string& position, const partition_checks& before,
-                    const partition_checks& after, outcome& out) {
+void replace_checks(const std::string& signal, const std::string& position,
+                    const partition_checks& before, const partition_checks& after, outcome& out) {
   const auto results_key = check_rows(signal, check_row::results).key + position;
   auto obsolete = check_keys(signal, position, before);
   for (const auto& key : check_keys(signal, position, after)) {
@@ -77,8 +81,10 @@ void replace_checks(const std::string& signal, const std::string& position, cons
     out.rows.push_back({key, std::nullopt});
 }
 
-result<partition_checks> checks_at(const row_reader& reader, const std::string& signal, const std::string& position) {
-  auto row = TUTTI_TRY(read_row<partition_checks>(reader, check_rows(signal, check_row::results).key + position));
+result<partition_checks> checks_at(const row_reader& reader, const std::string& signal,
+                                   const std::string& position) {
+  auto row = TUTTI_TRY(
+    read_row<partition_checks>(reader, check_rows(signal, check_row::results).key + position));
   return std::move(row).value_or(partition_checks{});
 }
 
@@ -92,7 +98,8 @@ bool replaces_result(const record_checks& report, const check_result& known) {
              || std::ranges::count(report.checks, known.check.name, &model::data_check::name) > 0);
 }
 
-std::vector<check_result> merged_results(const std::vector<check_result>& known, const record_checks& report, bool is_whole) {
+std::vector<check_result> merged_results(const std::vector<check_result>& known,
+                                         const record_checks& report, bool is_whole) {
   std::vector<check_result> results;
   for (const auto& check : report.checks)
     if (is_whole == (check.is_whole || report.partition.empty()))
@@ -105,7 +112,8 @@ std::vector<check_result> merged_results(const std::vector<check_result>& known,
   return results;
 }
 
-result<std::set<std::string>> expired_check_positions(const std::string& signal, const surroundings& ctx) {
+result<std::set<std::string>> expired_check_positions(const std::string& signal,
+                                                      const surroundings& ctx) {
   std::set<std::string> positions;
   const auto kept_ms = ctx.options->signal_retention_ms;
   if (kept_ms == 0 || kept_ms >= ctx.now)
@@ -127,13 +135,15 @@ check_subject subject_of(const model::reported_dataset& dataset) {
   return {.signal = "dataset:" + dataset.name_space, .dataset = dataset.name};
 }
 
-status store_checks(const std::string& signal, const record_checks& report, const surroundings& ctx, outcome& out) {
+status store_checks(const std::string& signal, const record_checks& report, const surroundings& ctx,
+                    outcome& out) {
   auto expired = TUTTI_TRY(expired_check_positions(signal, ctx));
   for (const auto& partition : {report.partition, model::signal_values{}}) {
     const auto position = check_position(report.dataset, partition);
     const auto before = TUTTI_TRY(checks_at(*ctx.rows, signal, position));
     const partition_checks after{.partition = partition,
-                                 .results = merged_results(before.results, report, partition.empty()),
+                                 .results = merged_results(before.results, report,
+                                                           partition.empty()),
                                  .time = ctx.now};
     if (after.results != before.results) {
       replace_checks(signal, position, before, after, out);
@@ -150,14 +160,16 @@ status store_checks(const std::string& signal, const record_checks& report, cons
   return unit{};
 }
 
-result<bool> erase_checks(const std::string& signal, const model::signal_values& params, const row_reader& reader, outcome& out) {
+result<bool> erase_checks(const std::string& signal, const model::signal_values& params,
+                          const row_reader& reader, outcome& out) {
   const auto found = TUTTI_TRY(read_checks(reader, {.signal = signal}, params));
   for (const auto& checks : found)
     replace_checks(signal, check_position({}, checks.partition), checks, {}, out);
   return !found.empty();
 }
 
-status erase_all_checks(const std::string& signal, slice_budget& budget, const row_reader& reader, outcome& out) {
+status erase_all_checks(const std::string& signal, slice_budget& budget, const row_reader& reader,
+                        outcome& out) {
   // Backwards, so that the index by time never outlives its results.
   const auto [from, to] = rows::range_of_prefix(checks_of_signal(signal).key);
   return reader.scan_back(from, to, [&](std::string_view key, std::string_view) {
@@ -166,7 +178,8 @@ status erase_all_checks(const std::string& signal, slice_budget& budget, const r
   });
 }
 
-result<std::vector<partition_checks>> read_checks(const row_reader& reader, const check_subject& subject,
+result<std::vector<partition_checks>> read_checks(const row_reader& reader,
+                                                  const check_subject& subject,
                                                   const model::signal_values& params) {
   invariant(!params.empty(), "a partition has a value");
   const auto values = checked_values(params);
@@ -176,7 +189,8 @@ result<std::vector<partition_checks>> read_checks(const row_reader& reader, cons
   std::size_t visits = 0;
   const auto visit = [&](std::string_view, partition_checks&& checks) {
     const auto own = checked_values(checks.partition);
-    if (std::ranges::all_of(values, [&](const auto& value) { return std::ranges::count(own, value) > 0; }))
+    if (std::ranges::all_of(values,
+                            [&](const auto& value) { return std::ranges::count(own, value) > 0; }))
       found.push_back(std::move(checks));
     return ++visits < model::rollup_members_max;
   };
@@ -184,7 +198,8 @@ result<std::vector<partition_checks>> read_checks(const row_reader& reader, cons
   return found;
 }
 
-result<std::vector<partition_checks>> read_notable_checks(const row_reader& reader, const check_subject& subject, std::size_t count) {
+result<std::vector<partition_checks>>
+read_notable_checks(const row_reader& reader, const check_subject& subject, std::size_t count) {
   const auto whole = check_position(subject.dataset, {});
   std::set<std::string, std::greater<>> positions{whole};
   for (const auto kind : {check_row::failed, check_row::warned, check_row::results}) {

@@ -27,7 +27,8 @@ struct check_result {
 
   template <class Self = check_result>
   static constexpr auto fields() {
-    return field_list(model::field(1, "check", &Self::check), model::field(2, "origin", &Self::origin));
+    return field_list(model::field(1, "check", &Self::check),
+                      model::field(2, "origin", &Self::origin));
   }
 };
 
@@ -48,19 +49,24 @@ struct partition_checks {
 };
 
 /// Replaces the step's results for the partition and for the whole dataset.
-status store_checks(const std::string& signal, const record_checks& report, const surroundings& ctx, outcome& out);
+status store_checks(const std::string& signal, const record_checks& report, const surroundings& ctx,
+                    outcome& out);
 
 /// Erases the results of the partitions that have all these values. Returns whether there were any.
-result<bool> erase_checks(const std::string& signal, const model::signal_values& params, const row_reader& reader, outcome& out);
+result<bool> erase_checks(const std::string& signal, const model::signal_values& params,
+                          const row_reader& reader, outcome& out);
 
-status erase_all_checks(const std::string& signal, slice_budget& budget, const row_reader& reader, outcome& out);
+status erase_all_checks(const std::string& signal, slice_budget& budget, const row_reader& reader,
+                        outcome& out);
 
 /// The partitions that have all these values, which must include their period if they have one.
 /// Values count and names do not, because the writer's `day` may be the checker's `ds`.
-result<std::vector<partition_checks>> read_checks(const row_reader& reader, const check_subject& subject,
+result<std::vector<partition_checks>> read_checks(const row_reader& reader,
+                                                  const check_subject& subject,
                                                   const model::signal_values& params);
 
 /// The whole dataset, the latest partition, and the latest `count` with failures and with warnings.
-result<std::vector<partition_checks>> read_notable_checks(const row_reader& reader, const check_subject& subject, std::size_t count);
+result<std::vector<partition_checks>>
+read_notable_checks(const row_reader& reader, const check_subject& subject, std::size_t count);
 
 } // namespace tutti::engine

@@ -82,7 +82,8 @@ status replay_events(const std::string& name, const replay_signal& request, cons
   const auto visit = [&](std::string_view, stored_signal&& event) {
     auto params = std::move(event.what.params).value_or(model::signal_values{});
     const auto has_room = budget.spend(model::encode(params).size());
-    if (!event.is_withdrawn && all_hold(request.listener.conditions, params, date_match::any_spelling))
+    if (!event.is_withdrawn
+        && all_hold(request.listener.conditions, params, date_match::any_spelling))
       send(out, to.who,
            signal_came{.token = to.token,
                        .name = name,
@@ -90,7 +91,8 @@ status replay_events(const std::string& name, const replay_signal& request, cons
                        .params = std::move(params),
                        .chain = std::move(event.chain),
                        .producer = event.producer,
-                       .replayed_time = std::max<time_ms>(announce_time(event), 1), .is_withdrawal = event.is_withdrawal});
+                       .replayed_time = std::max<time_ms>(announce_time(event), 1),
+                       .is_withdrawal = event.is_withdrawal});
     if (!has_room)
       rest.last = event.what.seq_id - 1;
     return has_room;

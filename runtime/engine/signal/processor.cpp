@@ -77,7 +77,8 @@ public:
 
   status on(const withdraw_partition& request) {
     const auto& name = mem_.name();
-    const auto done = TUTTI_TRY(read_row<std::int64_t>(rows::signal_request(name, request.request_id)));
+    const auto done
+      = TUTTI_TRY(read_row<std::int64_t>(rows::signal_request(name, request.request_id)));
     if (done) {
       auto known = TUTTI_TRY(read_signal(name, *done, *ctx_.rows));
       out_.answer = announced{std::move(known.what)};
@@ -233,7 +234,8 @@ private:
   status announce_again(const announce_signal& request, stored_signal event, std::int64_t number) {
     // Each write of a table is a new version, also the second one of a run.
     if (model::is_table_signal(mem_.name())) {
-      event.what.instance_id = model::name_uuid(fmt::format("{}:{}", event.what.instance_id, mem_.state.latest));
+      event.what.instance_id
+        = model::name_uuid(fmt::format("{}:{}", event.what.instance_id, mem_.state.latest));
       event.chain = request.chain;
       return publish(request, std::move(event));
     }
@@ -356,8 +358,9 @@ private:
       send(to.who, signal_duplicated{
                      .trigger_uuid = to.token, .name = mem_.name(), .params = std::move(params)});
     else
-      send(to.who, signal_came{to.token, to.position, mem_.name(), event.what.seq_id,
-                               std::move(params), event.chain, event.producer, 0, event.is_withdrawal});
+      send(to.who,
+           signal_came{to.token, to.position, mem_.name(), event.what.seq_id, std::move(params),
+                       event.chain, event.producer, 0, event.is_withdrawal});
   }
 
   // -- telling ------------------------------------------------------------------------------------

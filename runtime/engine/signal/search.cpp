@@ -92,8 +92,9 @@ private:
     auto found = read_signal(name_, number, rows_);
     if (!found)
       return found.error();
-    if (!found->has_data() || !all_hold(what_.conditions, found->what.params.value_or(model::signal_values{}),
-                  date_match_of(what_)))
+    if (!found->has_data()
+        || !all_hold(what_.conditions, found->what.params.value_or(model::signal_values{}),
+                     date_match_of(what_)))
       return false;
     search_.best = number;
     return true;

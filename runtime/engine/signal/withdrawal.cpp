@@ -21,7 +21,8 @@ constexpr std::size_t withdrawn_events_max = 5000;
 constexpr std::size_t withdrawn_bytes_max = std::size_t{4} << 20U;
 
 /// The events of the rarest param, or more than `withdrawn_events_max` of them.
-result<std::set<std::int64_t>> withdrawal_candidates(const std::string& signal, const model::signal_values& params,
+result<std::set<std::int64_t>> withdrawal_candidates(const std::string& signal,
+                                                     const model::signal_values& params,
                                                      const row_reader& reader) {
   std::optional<std::set<std::int64_t>> fewest;
   for (const auto& [name, value] : params) {
@@ -31,7 +32,8 @@ result<std::set<std::int64_t>> withdrawal_candidates(const std::string& signal, 
       return ids.size() <= withdrawn_events_max;
     };
     for (const auto& spelling : model::spellings_of_key(value)) {
-      const auto range = rows::signal_values(signal, name, {spelling, model::signal_operator::equal});
+      const auto range = rows::signal_values(signal, name,
+                                             {spelling, model::signal_operator::equal});
       TUTTI_TRY(reader.scan(range.first, range.second, add));
     }
     if (!fewest || ids.size() < fewest->size())
@@ -42,7 +44,8 @@ result<std::set<std::int64_t>> withdrawal_candidates(const std::string& signal, 
 
 /// The oldest first. Nothing if they are beyond the limits.
 result<std::optional<std::vector<stored_signal>>>
-events_to_withdraw(const std::string& signal, const model::signal_values& params, const row_reader& reader) {
+events_to_withdraw(const std::string& signal, const model::signal_values& params,
+                   const row_reader& reader) {
   const auto ids = TUTTI_TRY(withdrawal_candidates(signal, params, reader));
   std::vector<stored_signal> events;
   std::size_t bytes = 0;
@@ -60,39 +63,44 @@ events_to_withdraw(const std::string& signal, const model::signal_values& params
   return std::optional{std::move(events)};
 }
 
-stored_signal withdrawal_of(const std::string& signal, model::signal_values params, const withdraw_partition& request,
-                            std::size_t index, time_ms now) {
+stored_signal withdrawal_of(const std::string& signal, model::signal_values params,
+                            const withdraw_partition& request, std::size_t index, time_ms now) {
   stored_signal event;
   event.is_withdrawal = true;
   event.what.name = signal;
   event.what.instance_id = fmt::format("{}/{}", request.request_id, index);
   event.what.params = std::move(params);
-  event.what.payload.emplace().set("withdrawn_by", {model::to_text(boost::json::value(request.caller))});
+  event.what.payload.emplace().set("withdrawn_by",
+                                   {model::to_text(boost::json::value(request.caller))});
   event.what.request_time = event.what.create_time = now;
   return event;
 }
 
 } // namespace
 
-result<std::vector<stored_signal>> withdraw_events(const std::string& signal, const withdraw_partition& request,
+result<std::vector<stored_signal>> withdraw_events(const std::string& signal,
+                                                   const withdraw_partition& request,
                                                    const surroundings& ctx, outcome& out) {
   std::vector<stored_signal> withdrawals;
   const auto partition = signal_event_text(signal, request.params);
   auto events = TUTTI_TRY(events_to_withdraw(signal, request.params, *ctx.rows));
   if (!events || request.params.empty()) {
     out.refusal = bad_request(fmt::format(
-      "cannot withdraw {}: the limit is {} events and 4 MiB; add a param to select fewer", partition, withdrawn_events_max));
+      "cannot withdraw {}: the limit is {} events and 4 MiB; add a param to select fewer",
+      partition, withdrawn_events_max));
     return withdrawals;
   }
   std::set<std::string> seen;
   for (auto& event : *events) {
     auto& what = event.what;
     if (seen.insert(instance_id_of(signal, what.params)).second)
-      withdrawals.push_back(withdrawal_of(signal, *what.params, request, withdrawals.size(), ctx.now));
+      withdrawals.push_back(
+        withdrawal_of(signal, *what.params, request, withdrawals.size(), ctx.now));
     out.rows.push_back({rows::signal_request(signal, what.instance_id), std::nullopt});
     event.is_withdrawn = true;
     what.instance_id = fmt::format("{}:{}", request.request_id, what.seq_id);
-    out.rows.push_back({rows::signal_request(signal, what.instance_id), model::encode(what.seq_id)});
+    out.rows.push_back(
+      {rows::signal_request(signal, what.instance_id), model::encode(what.seq_id)});
     out.rows.push_back({rows::signal_instance(signal, what.seq_id), model::encode(event)});
   }
   // A load that has failed its check has left a result, but no event.
@@ -100,13 +108,16 @@ result<std::vector<stored_signal>> withdraw_events(const std::string& signal, co
   if (had_checks && withdrawals.empty())
     withdrawals.push_back(withdrawal_of(signal, request.params, request, 0, ctx.now));
   if (withdrawals.empty())
-    out.refusal = error{ec::not_found, fmt::format("cannot withdraw {}: it has no event, or is withdrawn already", partition)};
+    out.refusal = error{ec::not_found,
+                        fmt::format("cannot withdraw {}: it has no event, or is withdrawn already",
+                                    partition)};
   else
     withdrawals.back().what.instance_id = request.request_id;
   return withdrawals;
 }
 
-result<std::optional<stored_signal>> read_latest_event(const row_reader& reader, const std::string& signal) {
+result<std::optional<stored_signal>> read_latest_event(const row_reader& reader,
+                                                       const std::string& signal) {
   std::optional<stored_signal> latest;
   std::size_t visits = 0;
   const auto visit = [&](std::string_view, stored_signal&& event) {
@@ -114,7 +125,8 @@ result<std::optional<stored_signal>> read_latest_event(const row_reader& reader,
       latest = std::move(event);
     return !latest && ++visits <= 2 * withdrawn_events_max;
   };
-  const auto [from, to] = rows::signal_instances(signal, std::numeric_limits<std::int64_t>::max() - 1);
+  const auto [from, to] = rows::signal_instances(signal,
+                                                 std::numeric_limits<std::int64_t>::max() - 1);
   TUTTI_TRY(scan_rows_back<stored_signal>(reader, from, to, visit));
   return latest;
 }

@@ -54,6 +54,13 @@ private:
   int lookups_left_ = 16;
 };
 
+bool is_file_without_day(std::string value, std::int64_t day) {
+  if (!is_file_name(value))
+    return false;
+  std::erase_if(value, [](char c) { return !is_digit(c); });
+  return value.find(model::compact_date_of(day)) == std::string::npos;
+}
+
 } // namespace
 
 std::vector<std::string> defaulted_keys(const model::workflow& definition,
@@ -87,15 +94,12 @@ std::optional<std::string> default_of_key(const model::workflow& definition,
 bool is_file_name(std::string_view value) {
   static constexpr std::array extensions{".avro", ".csv", ".gz",  ".json", ".jsonl", ".parquet",
                                          ".tsv",  ".txt", ".xml", ".xlsx", ".zip"};
-  return value.starts_with('/') || value.find("://") != std::string_view::npos
+  const auto dot = value.rfind('.');
+  const auto has_extension = dot != std::string_view::npos && dot + 1 < value.size()
+                             && !is_digit(value[dot + 1]);
+  return value.starts_with('/') || (has_extension && value.find_first_of("/0123456789") < dot)
+         || value.find("://") != std::string_view::npos
          || std::ranges::any_of(extensions, [&](const char* x) { return value.ends_with(x); });
-}
-
-bool is_file_without_day(std::string value, std::int64_t day) {
-  if (!is_file_name(value))
-    return false;
-  std::erase_if(value, [](char c) { return !is_digit(c); });
-  return value.find(model::compact_date_of(day)) == std::string::npos;
 }
 
 std::optional<std::string> default_file_warning(const model::workflow& definition,

@@ -15,11 +15,9 @@ std::optional<std::string> default_of_key(const model::workflow& definition,
                                           const model::param_map& run_params,
                                           const std::string& name, std::int64_t day);
 
-/// An absolute path, a URL, or a name with the extension of a data file.
+/// An absolute path, a URL, or a name with an extension and a digit or a directory, or with the
+/// extension of a data file.
 bool is_file_name(std::string_view value);
-
-/// Whether a value is a file name whose digits do not contain that day.
-bool is_file_without_day(std::string value, std::int64_t day);
 
 /// For a start with a date: names a key whose default is not a file of that date.
 std::optional<std::string> default_file_warning(const model::workflow& definition,

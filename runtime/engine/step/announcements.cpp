@@ -21,7 +21,8 @@ model::raw_json source_of(const step_memory& mem) {
 
 } // namespace
 
-void announce_output(const step_memory& mem, const model::signal_output& output, std::int64_t position, outcome& out) {
+void announce_output(const step_memory& mem, const model::signal_output& output,
+                     std::int64_t position, outcome& out) {
   announce_signal request;
   request.by = signal_listener{mem.id, mem.state.step_uuid, position};
   request.producer = top_level_run(mem);
@@ -34,7 +35,8 @@ void announce_output(const step_memory& mem, const model::signal_output& output,
   send(out, signal_entity(output.name), std::move(request));
 }
 
-status require_signal_right(const engine_options& options, const std::string& owner, const std::string& name) {
+status require_signal_right(const engine_options& options, const std::string& owner,
+                            const std::string& name) {
   if (!options.checks_rights())
     return unit{};
   return options.require_of_user(owner, {access::role::run, access::resource::signal, name});

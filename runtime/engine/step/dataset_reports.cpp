@@ -74,15 +74,21 @@ std::uint64_t table_selector(const run_context& run, const datasets_used& report
 
 class dataset_reporter {
 public:
-  dataset_reporter(const step_memory& mem, model::data_report report, bool has_failed, const surroundings& ctx, outcome& out)
-    : mem_(mem), report_(std::move(report)), has_failed_(has_failed), ctx_(ctx), out_(out) {}
+  dataset_reporter(const step_memory& mem, model::data_report report, bool has_failed,
+                   const surroundings& ctx, outcome& out)
+    : mem_(mem),
+      report_(std::move(report)),
+      has_failed_(has_failed),
+      ctx_(ctx),
+      out_(out) {}
 
   /// Gives the tables their stored names, and removes those that the owner cannot announce.
   /// Returns a warning, or an empty string.
   result<std::string> admit_tables() {
     std::string warning;
     if (report_.is_truncated)
-      warning = "The step has reported more than 10,000 datasets or 4 MiB of links and checks. The rest is not recorded; split the step.";
+      warning = "The step has reported more than 10,000 datasets or 4 MiB of links and checks. The "
+                "rest is not recorded; split the step.";
     for (auto* list : {&report_.reads, &report_.writes})
       for (auto& dataset : *list) {
         dataset.table = model::name_used_by(mem_.run->defining_workflow(), dataset.table);
@@ -91,7 +97,8 @@ public:
           continue;
         if (admitted.error().code != ec::forbidden && admitted.error().code != ec::bad_request)
           return admitted.error();
-        warning = fmt::format("[{}] is not announced: {}", std::exchange(dataset.table, {}), admitted.error().message);
+        warning = fmt::format("[{}] is not announced: {}", std::exchange(dataset.table, {}),
+                              admitted.error().message);
         dataset.partition.reset();
       }
     return warning;
@@ -116,14 +123,17 @@ public:
   std::int64_t announce_tables(const std::vector<model::signal_output>& outputs) {
     std::vector<model::signal_output> events;
     for (const auto& dataset : report_.writes)
-      if (!dataset.table.empty() && std::ranges::count(outputs, dataset.table, &model::signal_output::name) == 0) {
+      if (!dataset.table.empty()
+          && std::ranges::count(outputs, dataset.table, &model::signal_output::name) == 0) {
         events.emplace_back().name = dataset.table;
         events.back().params = dataset.partition.value_or(partition_);
       }
     const auto awaited = std::min(events.size(), awaited_writes_max);
     for (std::size_t i = 0; i < events.size(); ++i)
       announce_output(mem_, events[i],
-                      i + awaited < events.size() ? signal_listener::unawaited_write : signal_listener::awaited_write, out_);
+                      i + awaited < events.size() ? signal_listener::unawaited_write
+                                                  : signal_listener::awaited_write,
+                      out_);
     // A key lists few events, and must keep capacity for those of `announce`.
     events.resize(awaited);
     report_outputs(mem_, events, out_);
@@ -165,7 +175,8 @@ private:
         const auto value = std::visit([](const auto& own) { return model::value{own}; }, key.v);
         if (value == model::value{std::string{}})
           return bad_request("[" + name + "] of its partition must be a string or an integer");
-        key.origin = model::origin::passed_on(origin_of_reported(value, *mem_.run, mem_.params.get()), value);
+        key.origin = model::origin::passed_on(
+          origin_of_reported(value, *mem_.run, mem_.params.get()), value);
       }
     model::signal_instance event;
     event.name = dataset.table;
@@ -175,24 +186,28 @@ private:
     return require_signal_right(*ctx_.options, mem_.run->properties().owner, dataset.table);
   }
 
-  void send_checks_of(const model::reported_dataset& dataset, const std::vector<model::signal_output>& outputs) {
+  void send_checks_of(const model::reported_dataset& dataset,
+                      const std::vector<model::signal_output>& outputs) {
     if (!dataset.is_checked || (dataset.table.empty() && !is_production_))
       return;
     const auto own = std::ranges::find(outputs, dataset.table, &model::signal_output::name);
     send_results(subject_of(dataset),
-                 own == outputs.end() ? dataset.partition.value_or(partition_) : own->params.value_or(model::signal_values{}),
+                 own == outputs.end() ? dataset.partition.value_or(partition_)
+                                      : own->params.value_or(model::signal_values{}),
                  report_.checks.at(dataset.id()));
   }
 
-  void send_results(const check_subject& subject, model::signal_values partition, std::vector<model::data_check> checks) {
+  void send_results(const check_subject& subject, model::signal_values partition,
+                    std::vector<model::data_check> checks) {
     const auto run = reporting_run(mem_);
     checks.resize(std::min(checks.size(), partition_checks::results_max));
     record_checks results{.dataset = subject.dataset,
                           .partition = std::move(partition),
-                          .origin = {.step = mem_.id,
-                                     .run = instance_entity(run.workflow_id, run.instance_id, run.run_id),
-                                     .version_id = mem_.run->version_id(),
-                                     .time = ctx_.now},
+                          .origin
+                          = {.step = mem_.id,
+                             .run = instance_entity(run.workflow_id, run.instance_id, run.run_id),
+                             .version_id = mem_.run->version_id(),
+                             .time = ctx_.now},
                           .checks = std::move(checks),
                           .has_failed = has_failed_};
     // Many partitions of one table each get all its checks.

@@ -112,7 +112,8 @@ void report_past_state(const step_memory& mem, bool is_passed_over, outcome& out
                      .state = state});
 }
 
-void report_outputs(const step_memory& mem, const std::vector<model::signal_output>& outputs, outcome& out) {
+void report_outputs(const step_memory& mem, const std::vector<model::signal_output>& outputs,
+                    outcome& out) {
   const auto run = top_level_run(mem);
   report_step report{.instance_id = run.instance_id, .run_id = run.run_id};
   for (const auto& output : outputs)

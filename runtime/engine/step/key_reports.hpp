@@ -18,6 +18,7 @@ void report_inputs(const step_memory& mem, const surroundings& ctx, outcome& out
 void report_past_state(const step_memory& mem, bool is_passed_over, outcome& out);
 
 /// Reports the events that the step announces.
-void report_outputs(const step_memory& mem, const std::vector<model::signal_output>& outputs, outcome& out);
+void report_outputs(const step_memory& mem, const std::vector<model::signal_output>& outputs,
+                    outcome& out);
 
 } // namespace tutti::engine

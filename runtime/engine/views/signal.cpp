@@ -1,5 +1,6 @@
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/signal/state.hpp"
+#include "runtime/engine/signal/withdrawal.hpp"
 #include "runtime/engine/trigger/state.hpp"
 #include "runtime/engine/views/page.hpp"
 #include "runtime/engine/views/rows.hpp"
@@ -26,16 +27,14 @@ result<std::optional<stored_signal>> read_instance(const shard_reader& from,
 } // namespace
 
 json_result signal(const shard_reader& from, const std::string& name, std::int64_t number) {
-  if (number < 0) {
-    auto state = state_of(from, name);
-    if (!state)
-      return state.error();
-    number = state->latest;
-  }
-  auto found = read_instance(from, name, number);
+  const auto found = TUTTI_TRY(number < 0 ? read_latest_event(from.of(signal_entity(name)), name)
+                                          : read_instance(from, name, number));
   if (!found)
-    return found.error();
-  return *found ? model::to_json((*found)->what) : json::value{};
+    return json::value{};
+  auto event = model::to_json(found->what);
+  if (!found->has_data())
+    event.as_object()["withdrawn"] = true;
+  return event;
 }
 
 json_result signals(const shard_reader& from, const std::string& name, const page_request& page) {

@@ -295,7 +295,8 @@ private:
       out.since = state.wait_signal_time.value_or(0);
     } else if (state.status == step_status::waiting_for_permits) {
       waiting_for_permit(out, from_, view_, attempt);
-    } else if (state.status == step_status::finishing && attempt.outputs) {
+    } else if (state.status == step_status::finishing
+               && (attempt.outputs || attempt.pending_writes)) {
       out.waits_for = "signal";
       out.message = "the job has finished; sending its output signals";
       out.since = state.finish_time.value_or(0);

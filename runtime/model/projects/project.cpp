@@ -1,6 +1,7 @@
 #include "runtime/model/projects/project.hpp"
 
 #include "runtime/model/environments/names.hpp"
+#include "runtime/model/signals/table_names.hpp"
 
 namespace tutti::model {
 
@@ -58,6 +59,10 @@ std::optional<std::string_view> project_of_account(std::string_view user) {
 std::optional<std::string> project_of_name(std::string_view object_name) {
   if (auto environment = environment_of(object_name); !environment.empty())
     return environment;
+  // A table belongs to the project of its connection.
+  const auto connection = connection_of_table(object_name);
+  if (!connection.empty())
+    object_name = connection;
   const auto end = object_name.find_first_of("./");
   if (end == std::string_view::npos || !is_project_name_part(object_name.substr(0, end)))
     return std::nullopt;

@@ -18,6 +18,18 @@ public:
     pass(1);
   }
 
+  std::string files_of_backfill(int from, int to, const std::string& name = "again") {
+    const auto before = instances();
+    const auto next = plan(from, to, name);
+    REQUIRE(!next.refusal);
+    start_plan(next);
+    std::string files;
+    for (auto instance = before + 1; instance <= instances(); ++instance)
+      files.append(files.empty() ? "" : " ")
+        .append(view(instance).at("params").at("file").at("evaluated_result").as_string());
+    return files;
+  }
+
   bool rejects(int day, std::string_view cause = {}, const std::string& name = {}) const {
     const auto refusal = plan(day, day, name).refusal;
     return refusal && refusal->message.find(cause) != std::string::npos;
@@ -26,93 +38,74 @@ public:
 
 } // namespace
 
-TEST_CASE("a backfill does not replace the file of a date with the default") {
-  loader_world w{"file: a.csv"};
-  w.land(1, "a.csv");
-  w.land(2, "b.csv");
-  for (const auto* name : {"", "again"}) {
-    CHECK(!w.rejects(1, "", name));
-    CHECK(w.rejects(2, "has [b.csv], but the run would get the default [a.csv]", name));
+TEST_CASE("a backfill runs each date with the file of its event, whatever the default") {
+  for (const auto* settings : {"", "file: a.csv", "day: '20230101'\nfile: /in/$day.csv",
+                               "file: a.csv\nschedule: '0 2 * * *'"}) {
+    CAPTURE(settings);
+    loader_world w{settings};
+    w.land(1, "a.csv");
+    w.land(2, "dump2.out");
+    CHECK(w.planned(1, 2) == "done done");
+    CHECK(w.files_of_backfill(1, 2) == "a.csv dump2.out");
   }
-  // As after a backfill by release 0.4.0.
-  w.backfill(2, 2);
-  CHECK(w.rejects(2, "has [b.csv]", "again"));
 }
 
-TEST_CASE("a backfill does not run a loaded date without its file") {
+TEST_CASE("a backfill loads the files that arrived while the trigger was off") {
   loader_world w{""};
+  w.activate("wf", "");
   w.land(1, "a.csv");
-  CHECK(w.rejects(1, "would get no value"));
-}
-
-TEST_CASE("a default file with a date is not used for another date") {
-  for (const std::string file : {"/in/20230101/a", "a_2023-01-01.csv", "s3://b/2023/01/01/a"}) {
-    CAPTURE(file);
-    loader_world w{"file: " + file};
-    CHECK(!w.rejects(1));
-    CHECK(w.rejects(2, "not a file of that date"));
-    const auto* day = R"(, "day": {"type": "STRING", "value": "20230102"})";
-    CHECK(w.tells("not a file of that date", w.start_day(2, day)));
-  }
+  w.activate("wf", "latest");
+  w.pass(1);
+  CHECK(w.files_of_backfill(1, 1, "") == "a.csv");
 }
 
 TEST_CASE("a date without an event is not filled from a fixed file") {
-  for (const auto* settings :
-       {"file: /in/sample.csv", "file: 01-01-2023.csv", "root: /in\nfile: $root/20230101.csv"})
-    CHECK_MESSAGE(loader_world{settings}.rejects(2, "not a file of that date"), settings);
-}
-
-TEST_CASE("a backfill uses a default that follows the date, unless the date has another file") {
-  loader_world w{"day: '2023-01-01'\nroot: /in\nfile: $root/${day}.csv"};
-  w.land(1, "/in/2023-01-01.csv");
-  w.land(2, "/in/2023-01-02.csv");
-  w.land(2, "/in/2023-01-02_v2.csv");
-  CHECK(!w.rejects(1));
-  CHECK(w.rejects(2, "has [/in/2023-01-02_v2.csv]"));
-  w.backfill(3, 3);
-  CHECK(!w.rejects(3, "", "again"));
-}
-
-TEST_CASE("a file that a schedule or several dates use does not replace the file of a date") {
-  loader_world scheduled{"file: a.csv\nschedule: '0 2 * * *'"};
-  loader_world shared{"file: a.csv"};
-  shared.land(3, "a.csv");
-  shared.land(4, "a.csv");
-  for (auto* w : {&scheduled, &shared}) {
-    w->land(1, "b.csv");
-    CHECK(w->rejects(1, "has [b.csv]"));
-    CHECK(!w->rejects(2));
-  }
-}
-
-TEST_CASE("a backfill uses a default that names a part of every date") {
-  loader_world words{"file: eu"};
-  words.land(1, "us");
-  CHECK(!words.rejects(1));
-  loader_world w{"file: store-1"};
-  w.land(1, "store-2");
-  w.land(2, "store-1");
-  CHECK(!w.rejects(1));
-}
-
-TEST_CASE("a fixed default is rejected if each date has had its own value") {
-  for (const auto* settings : {"file: dump1.out", "file: dump1.out\nschedule: '0 2 * * *'"}) {
+  for (const auto* settings : {"", "file: /in/sample.csv", "root: /in\nfile: $root/20230101.csv"}) {
     loader_world w{settings};
-    for (const auto day : {1, 2, 3})
-      w.land(day, fmt::format("dump{}.out", day));
-    CHECK(!w.rejects(1));
-    CHECK(w.rejects(2));
-    CHECK(w.rejects(4, "another date"));
+    CHECK_MESSAGE(w.rejects(2, "no date of the range has one"), settings);
+    w.land(1, "a.csv");
+    w.land(3, "c.csv");
+    CHECK(w.plan(1, 3, "again").warnings
+          == std::vector<std::string>{
+            "2023-01-02 is skipped, because it has no event that sets [file]"});
+    CHECK(w.files_of_backfill(1, 3) == "a.csv c.csv");
   }
 }
 
-TEST_CASE("a default may select one or all of the files of a date") {
-  for (const auto* settings : {"file: /in/$day/orders.csv", "file: /in/$day/*.csv"}) {
-    loader_world w{settings};
-    w.land(1, "/in/20230101/orders.csv");
-    w.land(1, "/in/20230101/users.csv");
-    CHECK(!w.rejects(1, "", "again"));
-  }
+TEST_CASE("a manual start warns of a default file of another date") {
+  loader_world w{"file: a_2023-01-01.csv"};
+  const auto* day = R"(, "day": {"type": "STRING", "value": "20230102"})";
+  CHECK(w.tells("not a file of that date", w.start_day(2, day)));
+}
+
+TEST_CASE("a date with two files is rejected until one of them is withdrawn") {
+  loader_world w{""};
+  w.land(1, "a.csv");
+  w.land(1, "a_v2.csv");
+  CHECK(w.planned(1, 1) == "done");
+  CHECK(w.rejects(1, "has several", "again"));
+  REQUIRE(w.ask(engine::signal_entity("landed"),
+                engine::withdraw_partition{.params = {{"path", {"a.csv"}}}, .request_id = "r"}));
+  CHECK(w.files_of_backfill(1, 1) == "a_v2.csv");
+}
+
+TEST_CASE("a default that follows the date serves a date without an event, or as a pattern") {
+  loader_world w{"day: '20230101'\nfile: /in/$day/*.csv"};
+  w.land(1, "/in/20230101/orders.csv");
+  w.land(1, "/in/20230101/users.csv");
+  CHECK(w.files_of_backfill(1, 2) == "/in/20230101/*.csv /in/20230102/*.csv");
+}
+
+TEST_CASE(
+  "a default that is no path selects a part of each date, unless it may be a batch number") {
+  loader_world regions{"file: eu"};
+  regions.land(1, "us");
+  CHECK(regions.files_of_backfill(1, 2) == "eu eu");
+  loader_world batches{"file: '17'"};
+  batches.land(1, "17");
+  batches.land(2, "18");
+  CHECK(!batches.rejects(1, "", "again"));
+  CHECK(batches.rejects(2, "has [18], but the default is [17]"));
 }
 
 } // namespace tutti::scenario

@@ -80,9 +80,10 @@ public:
         if (seen_.emplace(list, id.empty() ? edge_key(element) : id).second)
           lists_[list].push_back(std::move(element));
       }
-    for (const auto& cursor : strings_of(page, "next_cursors"))
-      if (seen_.emplace("cursors", cursor).second)
-        cursors_.push_back(cursor);
+    for (const auto* direction : {"next_cursors", "upstream_cursors"})
+      for (const auto& cursor : strings_of(page, direction))
+        if (seen_.emplace("cursors", cursor).second)
+          cursors_.push_back(cursor);
   }
 
   status complete(const server_link& link, const std::string& target, json_value& first) {
@@ -102,6 +103,7 @@ public:
         merged["restricted_count"] = member(page, "restricted_count");
     }
     merged.erase("next_cursors");
+    merged.erase("upstream_cursors");
     for (auto& [name, elements] : lists_)
       merged[name] = std::move(elements);
     return unit{};
@@ -133,6 +135,8 @@ std::string lineage_footer(const json_value& lineage) {
   auto footer = list_footer(lineage);
   if (!elements_of(lineage, "next_cursors").empty())
     footer += "To list everything downstream, use --all.\n";
+  else if (!elements_of(lineage, "upstream_cursors").empty())
+    footer += "To list everything upstream, use --all.\n";
   if (number_of(lineage, "restricted_count") > 0)
     footer += "Not listed: linked workflows that you cannot view.\n";
   return footer;
@@ -179,16 +183,17 @@ command lineage_command() {
     .summary = "show the producers and consumers of a signal or dataset",
     .arguments = {"[NAME]", 0, 1},
     .flags = {{"hops", 0, "N", "lineage depth, 1 to 6; 2 by default"},
-              {"all", 0, "", "list everything downstream, also beyond 200 nodes"},
+              {"all", 0, "", "continue beyond 200 nodes, in both directions"},
               {"event", 0, "N", "show the events up to this number"},
               {"match", 0, "TEXT", "without NAME: only signals that contain TEXT"},
               list_size_flag,
               list_after_flag},
     .help
-    = "  NAME is a signal, a workflow or a dataset. The prefixes signal:, workflow:, dataset:\n"
+    = "  NAME is a signal, workflow, table or dataset. The prefixes signal:, workflow:, dataset:\n"
       "  and source: tell them apart. Without NAME it lists the signals.\n",
     .examples = "  tutti lineage sales/daily\n"
-                "  tutti lineage dataset:shop.public.orders\n",
+                "  tutti lineage dataset:shop.public.orders\n"
+                "  tutti lineage table:dwh/orders\n",
     .run = handle_lineage,
   };
 }

@@ -27,6 +27,27 @@ std::string partition_parts_text(const json_value& parts) {
   return one_line(line + (items.size() > named_max ? ", ..." : ""));
 }
 
+/// The worst check, unless all have passed.
+std::string partition_check_text(const json_value& partition) {
+  const auto& checks = elements_of(partition, "checks");
+  if (checks.empty() || text_of(checks.front(), "status") == "passed")
+    return {};
+  const auto& worst = checks.front();
+  const auto message = text_of(worst, "message");
+  return one_line("check " + text_of(worst, "name") + " " + text_of(worst, "status")
+                  + (message.empty() ? "" : ": " + message));
+}
+
+std::string shown_partition_state(const json_value& partition) {
+  auto state = text_of(partition, "state");
+  const auto& checks = elements_of(partition, "checks");
+  if (member(partition, "withdrawn") == true)
+    return "withdrawn";
+  if (state != "present")
+    return member(partition, "failed_run").is_null() ? state : "failed";
+  return !checks.empty() && text_of(checks.front(), "status") == "failed" ? "check_failed" : state;
+}
+
 list_row partition_row(const json_value& partition) {
   const auto label_of = [&](const char* name, const std::string& prefix) {
     const auto& run = member(partition, name);
@@ -36,13 +57,11 @@ list_row partition_row(const json_value& partition) {
   for (const auto& part :
        {partition_parts_text(member(partition, "parts")), label_of("failed_run", "failed in "),
         label_of("active_run", "running in "), stale_causes_text(partition),
-        one_line(text_of(partition, "partial_input"))})
+        partition_check_text(partition), one_line(text_of(partition, "partial_input"))})
     details += (details.empty() || part.empty() ? "" : "; ") + part;
   const auto date = text_of(partition, "date");
-  const auto state = text_of(partition, "state");
-  const auto has_failed = state != "present" && !member(partition, "failed_run").is_null();
   return {date.empty() ? one_line(text_of(partition, "value")) : date,
-          has_failed ? "failed" : state, time_cell(partition, "time"), label_of("producer", ""),
+          shown_partition_state(partition), time_cell(partition, "time"), label_of("producer", ""),
           details};
 }
 
@@ -98,6 +117,36 @@ exit_code list_partitions(const invocation& call, const std::string& signal) {
   return exit_code::ok;
 }
 
+exit_code request_withdrawal(const invocation& call, const std::string& signal) {
+  for (const std::string name : {"key", "from", "to", "number", "run", "select", "history", "rerun",
+                                 "yes", "plan", "no-wait"})
+    if (call.given.has(name))
+      return report_usage(call, "use either --withdraw or --" + name);
+  boost::json::object params;
+  for (const auto& param : call.given.all("param")) {
+    const auto equals = param.find('=');
+    if (equals == std::string::npos
+        || !params.emplace(param.substr(0, equals), param.substr(equals + 1)).second)
+      return report_usage(call, "-p needs NAME=VALUE, once for each NAME");
+  }
+  if (params.empty() || signal.starts_with("workflow:"))
+    return report_usage(
+      call, "--withdraw needs a table or signal, and its partition, such as -p day=2026-01-05");
+  const auto command = "tutti partitions"
+                       + (call.given.has("env") ? " --env " + call.environment : "") + " ";
+  const auto response
+    = call.link().send("POST", "/api/v3/partitions/actions/withdraw",
+                       compact(boost::json::object{{"signal", signal}, {"params", params}}),
+                       "application/json");
+  if (!response)
+    return report(call, response.error(), command + shell_operand(signal));
+  print(call, *response,
+        "Withdrew " + one_line(signal + " " + compact(params))
+          + ". No data was deleted.\nTo see what is stale: " + command
+          + shell_operand(signal, " --run stale") + "\n");
+  return exit_code::ok;
+}
+
 status check_selection_usage(const invocation& call) {
   for (const std::string name : {"from", "to", "history"})
     if (call.given.has(name))
@@ -135,6 +184,8 @@ exit_code handle_partitions(const invocation& call) {
   const auto& name = call.given.words.front();
   const auto is_workflow = name.starts_with("workflow:");
   const auto signal = name.starts_with("signal:") ? name.substr(name.find(':') + 1) : name;
+  if (call.given.has("withdraw"))
+    return request_withdrawal(call, signal);
   const auto reruns = call.given.has("rerun") || call.given.has("run");
   if (const auto usage = check_partitions_usage(call, !reruns && !is_workflow); !usage)
     return report_usage(call, usage.error().message);
@@ -157,25 +208,29 @@ command partitions_command() {
     .group = command_group::monitor,
     .summary = "list partitions, and run what is missing, failed or stale",
     .arguments = {"NAME", 1, 1},
-    .flags = {{"key", 0, "PARAM", "the param that names a partition; by default the date"},
-              {"param", 'p', "NAME=VALUE", "only partitions with this value; can be repeated"},
-              {"from", 0, "VALUE", "only partitions from this date or value"},
-              {"to", 0, "VALUE", "only partitions up to this date or value"},
-              {"number", 'n', "N", "list at most N, 1 to 1000; 100 by default"},
-              {"run", 0, "STATES", "plan new runs, also downstream: all, or missing,failed,stale"},
-              {"select", 0, "FROM[..TO]", "with --run: only these partitions; can be repeated"},
-              {"history", 0, "", "with --run: also older keys, and scheduled times"},
-              {"rerun", 0, "", "plan restarts of the stale runs, with their original versions"},
-              {"yes", 'y', "", "with --run or --rerun: start the runs in order, and wait"},
-              {"plan", 0, "ID", "with --run: like --yes, but fail if that plan is outdated"},
-              {"no-wait", 0, "", "with --yes or --plan: return while the server continues"}},
+    .flags
+    = {{"key", 0, "PARAM", "the param that names a partition; by default the date"},
+       {"param", 'p', "NAME=VALUE", "only partitions with this value; can be repeated"},
+       {"from", 0, "VALUE", "only partitions from this date or value"},
+       {"to", 0, "VALUE", "only partitions up to this date or value"},
+       {"number", 'n', "N", "list at most N, 1 to 1000; 100 by default"},
+       {"withdraw", 0, "", "take back the partition that -p names; its readers become stale"},
+       {"run", 0, "STATES", "plan new runs, also downstream: all, or missing,failed,stale"},
+       {"select", 0, "FROM[..TO]", "with --run: only these partitions; can be repeated"},
+       {"history", 0, "", "with --run: also older keys, and scheduled times"},
+       {"rerun", 0, "", "plan restarts of the stale runs, with their original versions"},
+       {"yes", 'y', "", "with --run or --rerun: start the runs in order, and wait"},
+       {"plan", 0, "ID", "with --run: like --yes, but fail if that plan is outdated"},
+       {"no-wait", 0, "", "with --yes or --plan: return while the server continues"}},
     .help
     = "  A partition is stale if an input of the run that produced it was announced again, or\n"
-      "  is stale itself. NAME is a signal; workflow:ID lists the stale runs of a workflow.\n"
+      "  is stale itself. NAME is a signal or table:CONNECTION/TABLE; workflow:ID lists the\n"
+      "  stale runs of a workflow.\n"
       "  --run uses the active versions, and continues if you close the terminal.\n",
     .examples
     = "  tutti partitions db/clean --from 2026-01-01 -p region=eu\n"
       "  tutti partitions db/orders --run all\n"
+      "  tutti partitions table:dwh/orders --withdraw -p day=2026-01-05\n"
       "  tutti partitions db/clean --run all --select 2026-01-05..2026-01-07 -p region=eu\n"
       "  tutti partitions db/orders --run missing,stale --yes\n",
     .run = handle_partitions,

@@ -38,7 +38,7 @@ std::string line_of(const json_value& x) {
   auto out = "#" + text_of(x, "seq_id");
   for (auto& param : object_of(x, "params"))
     out += "  " + one_line(param.key()) + "=" + printable(compact(param.value()));
-  return out;
+  return member(x, "withdrawn") == true ? out + "  (withdrawn)" : out;
 }
 
 std::string list_command(const std::string& name) {

@@ -189,6 +189,7 @@ std::unique_ptr<feature> make_shares(feature_context context);
 std::unique_ptr<feature> make_sinks(feature_context context);
 std::unique_ptr<feature> make_sources(feature_context context);
 std::unique_ptr<feature> make_sweeps(feature_context context);
+std::unique_ptr<feature> make_tables(feature_context context);
 std::unique_ptr<feature> make_templates(feature_context context);
 std::unique_ptr<feature> make_trials(feature_context context);
 std::unique_ptr<feature> make_typed_params(feature_context context);

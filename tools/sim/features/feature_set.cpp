@@ -61,6 +61,7 @@ constexpr std::array feature_entries{
   feature_entry{{"environment-values", "production-values"}, make_environment_values, true},
   feature_entry{{"uses", "forgotten-uses"}, make_uses, true},
   feature_entry{{"calendars", "forgotten-holidays"}, make_calendars, true},
+  feature_entry{{"tables", ""}, make_tables},
 };
 
 constexpr time_ms feature_poll_ms = 250;

@@ -37,11 +37,14 @@ result<key_selection> select_backfill_keys(backfill_request& request,
   return selection;
 }
 
-status add_backfill_page(backfill_plan& plan, const key_source& source) {
+status add_backfill_page(backfill_plan& plan, recorded_keys& recorded, const key_source& source) {
   const key_cursor after{.run_ts = plan.asked.after, .trigger = backfill_key_max};
   auto keys = TUTTI_TRY(expected_keys::open(source, plan.selection, after));
   for (auto& slots = plan.slots;;) {
     auto key = TUTTI_TRY(keys.next());
+    const auto can_run = TUTTI_TRY(key ? recorded.apply(keys, *key) : result<bool>{true});
+    if (!can_run)
+      continue;
     plan.has_more = key && !slots.empty() && slots.size() >= plan.asked.page_size
                     && key->cursor.run_ts != slots.back().cursor.run_ts;
     if (!key || plan.has_more)
@@ -85,9 +88,10 @@ result<backfill_plan> plan_backfill(const shard_reader& from, backfill_request a
                           .now = now};
   plan.selection = TUTTI_TRY(select_backfill_keys(plan.asked, source.definition));
   plan.variant = plan.selection.variant();
-  TUTTI_TRY(add_backfill_page(plan, source));
+  recorded_keys recorded{from, source.definition, plan};
+  TUTTI_TRY(add_backfill_page(plan, recorded, source));
   TUTTI_TRY(add_plan_warnings(from, plan, source.definition));
-  TUTTI_TRY(check_event_keys(from, plan, source.definition));
+  recorded.finish();
   return plan;
 }
 

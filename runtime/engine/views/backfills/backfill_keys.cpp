@@ -2,167 +2,184 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/signal/rows.hpp"
+#include "runtime/engine/signal/state.hpp"
 #include "runtime/engine/start/key_defaults.hpp"
-#include "runtime/engine/start/key_rule.hpp"
+#include "runtime/engine/start/key_params.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 
 #include <fmt/format.h>
-#include <fnmatch.h>
 
 #include <algorithm>
-#include <map>
-#include <set>
 
 namespace tutti::engine::views {
 
 namespace {
 
-std::string without_digits(std::string value) {
-  std::erase_if(value, [](char c) { return is_digit(c); });
-  return value;
+constexpr time_ms recorded_day_ms = 86'400'000;
+constexpr int records_of_date_max = 1000;
+
+std::string recorded_value(const key_record& record, const std::string& name) {
+  const auto* value = record.key.values.find(name);
+  return value ? *value : std::string{};
 }
 
-bool mentions_day(std::string value, std::int64_t day) {
-  std::erase_if(value, [](char c) { return !is_digit(c); });
-  return value.find(model::compact_date_of(day)) != std::string::npos;
-}
-
-/// `orders` for `/in/orders.csv`, and for its correction `/in/orders_v2.csv`.
-std::string_view first_word_of_file(std::string_view path) {
-  path.remove_prefix(path.rfind('/') + 1);
-  return path.substr(0, path.find_first_of("0123456789._- "));
-}
-
-/// The values that the runs of a workflow have had for one key.
-class key_history {
-public:
-  key_history(const shard_reader& from, const std::string& workflow_id, std::string name)
-    : reader_(from.of(workflow_entity(workflow_id))),
-      prefix_(rows::key_prefix(workflow_id, key_row::record)),
-      name_(std::move(name)) {}
-
-  status read_recent_events() {
-    auto left = recent_records_max;
-    const auto visit = [&](std::string_view, const key_record& record) {
-      if (const auto* value = record.key.values.find(name_); value && record.has_offers())
-        dates_by_value_[*value].insert(record.key.time);
-      return --left > 0;
-    };
-    auto ok = scan_rows_back<key_record>(reader_, prefix_,
-                                         prefix_ + work_key{.kind = key_kind::sequence}.id(),
-                                         visit);
-    for (const auto& [value, dates] : dates_by_value_)
-      if (dates.size() == 1) {
-        dates_by_series_[without_digits(value)].insert(*dates.begin());
-        dates_with_own_value_.insert(*dates.begin());
-      }
-    return ok;
-  }
-
-  /// Why `planned` is not the value of that day. Empty if nothing says so. The runs of a schedule
-  /// use the default too, so for those only another file of that day counts.
-  result<std::string> conflict_of(std::int64_t day, const std::string& planned, bool is_fixed,
-                                  bool is_scheduled) const {
-    std::vector<std::string> others;
-    auto has_event = false;
-    auto left = records_of_date_max;
-    const auto visit = [&](std::string_view, const key_record& record) {
-      const auto* value = record.key.values.find(name_);
-      if (value && *value == planned)
-        has_event = has_event || record.has_offers();
-      else if (value && (record.has_offers() || value->find('$') == std::string::npos))
-        others.push_back(*value);
-      return --left > 0;
-    };
-    TUTTI_TRY(scan_rows<key_record>(reader_, prefix_ + first_key_id(day * day_length_ms),
-                                    prefix_ + first_key_id(day * day_length_ms + 1), visit));
-    const auto is_plausible = is_scheduled || has_event || recurs(planned);
-    std::erase_if(others, [&](const std::string& value) {
-      return ::fnmatch(planned.c_str(), value.c_str(), 0) == 0
-             || (has_event && first_word_of_file(value) != first_word_of_file(planned));
-    });
-    for (const auto& value : others)
-      if ((planned.empty() || !is_part_of_every_date(value, day))
-          && (is_file_name(value) || !is_plausible))
-        return fmt::format("that date has [{}], but the run would get {}", value,
-                           planned.empty() ? "no value" : "the default [" + planned + "]");
-    if (!is_plausible && is_file_without_day(planned, day))
-      return fmt::format("its default [{}] is not a file of that date", planned);
-    if (is_fixed && !has_event && !recurs(planned) && is_in_series(planned))
-      return fmt::format("its default [{}] is the value of another date", planned);
-    return std::string{};
-  }
-
-  static constexpr time_ms day_length_ms = 86'400'000;
-
-private:
-  static constexpr int records_of_date_max = 100;
-  static constexpr int recent_records_max = 10'000;
-  static constexpr std::size_t series_dates_min = 3;
-
-  bool recurs(const std::string& value) const {
-    const auto found = dates_by_value_.find(value);
-    return found != dates_by_value_.end() && found->second.size() > 1;
-  }
-
-  /// True for a region or a store, and false for a dated file or a batch number.
-  bool is_part_of_every_date(const std::string& value, std::int64_t day) const {
-    return recurs(value) || value.find_first_of("0123456789./") == std::string::npos
-           || (!is_file_name(value) && !mentions_day(value, day)
-               && dates_with_own_value_.size() < series_dates_min);
-  }
-
-  /// Whether several dates have had a value of their own that differs only in its digits.
-  bool is_in_series(const std::string& value) const {
-    const auto found = dates_by_series_.find(without_digits(value));
-    return !value.empty() && found != dates_by_series_.end()
-           && found->second.size() >= series_dates_min;
-  }
-
-  const row_reader& reader_;
-  std::string prefix_;
-  std::string name_;
-  std::map<std::string, std::set<time_ms>> dates_by_value_;
-  std::map<std::string, std::set<time_ms>> dates_by_series_;
-  std::set<time_ms> dates_with_own_value_;
-};
-
-status check_event_key(const shard_reader& from, backfill_plan& plan,
-                       const model::workflow& definition, const std::string& name) {
-  const auto& request = plan.asked;
-  const key_rule rule{definition};
-  key_history history{from, request.workflow_id, name};
-  TUTTI_TRY(history.read_recent_events());
-  for (const auto& slot : plan.slots) {
-    const auto start = slot.missing() ? rule.key_of(slot.time, request.run_params, request.daily)
-                                      : std::nullopt;
-    if (!start || !start->key.is_dated())
-      continue;
-    const auto day = start->key.time / key_history::day_length_ms;
-    const auto planned = default_of_key(definition, request.run_params, name, day);
-    const auto is_fixed = planned == default_of_key(definition, request.run_params, name, day + 1);
-    const auto conflict = TUTTI_TRY(
-      planned ? history.conflict_of(day, *planned, is_fixed, !request.daily) : std::string{});
-    if (conflict.empty())
-      continue;
-    plan.refusal = bad_request(fmt::format(
-      "cannot backfill {0} of workflow [{1}]: start_on takes [{2}] from an event, and {3}; set it "
-      "with -p {2}=VALUE, which may refer to the date, or restart the runs that those dates have",
-      slot.time.label, request.workflow_id, name, conflict));
-    plan.warnings.push_back(plan.refusal->message);
-    break;
-  }
-  return unit{};
+bool is_done_or_busy(const key_record& record) {
+  return record.is_busy() || (record.last && record.last->state == time_state::succeeded);
 }
 
 } // namespace
 
-status check_event_keys(const shard_reader& from, backfill_plan& plan,
-                        const model::workflow& definition) {
-  for (const auto& name : defaulted_keys(definition, plan.asked.run_params))
-    if (auto ok = check_event_key(from, plan, definition, name); !ok || plan.refusal)
-      return ok;
+recorded_keys::recorded_keys(const shard_reader& from, const model::workflow& definition,
+                             backfill_plan& plan)
+  : from_(from),
+    definition_(definition),
+    plan_(plan),
+    id_(plan.workflow.workflow_id),
+    rows_(from.of(workflow_entity(id_))),
+    names_(defaulted_keys(definition, plan.asked.run_params)) {}
+
+result<bool> recorded_keys::apply(expected_keys& keys, backfill_slot& slot) {
+  // The sweep of a large backfill owns its times before it has listed them.
+  const auto is_unlisted = slot.backfill_id != 0 && slot.time.state == time_state::pending;
+  if (names_.empty() || (!slot.missing() && !is_unlisted))
+    return true;
+  auto records = TUTTI_TRY(records_of(slot.day));
+  const auto names = keys_from_events(slot, slot.day, records);
+  if (names.empty())
+    return true;
+  if (records.empty()) {
+    // A schedule runs without events too.
+    if (definition_.time_triggers)
+      return true;
+    skipped_.push_back(slot.time.label);
+    skipped_key_ = names.front();
+    return false;
+  }
+  const auto repeats_work = !plan_.variant.empty();
+  if (!repeats_work && std::ranges::all_of(records, is_done_or_busy))
+    records.resize(1);
+  if (records.size() > 1) {
+    refuse(slot, names.front(),
+           fmt::format(
+             "that date has several, such as [{}] and [{}], of which you can withdraw a wrong one",
+             recorded_value(records[0], names.front()), recorded_value(records[1], names.front())));
+    return true;
+  }
+  if (!repeats_work)
+    TUTTI_TRY(keys.adopt(slot, records.front()));
+  if (slot.time.state == time_state::pending)
+    TUTTI_TRY(take_params(slot, records.front(), names));
+  return true;
+}
+
+/// The keys of the day that have events, and that agree with the params of the request.
+result<std::vector<key_record>> recorded_keys::records_of(std::int64_t day) const {
+  std::vector<key_record> offered;
+  auto left = records_of_date_max;
+  const auto visit = [&](std::string_view, key_record&& record) {
+    const auto agrees = [&](const auto& value) {
+      const auto* param = plan_.asked.run_params.find(value.first);
+      return !param || model::key_text({literal_key(param)}) == value.second;
+    };
+    if (record.has_offers() && std::ranges::all_of(record.key.values, agrees))
+      offered.push_back(std::move(record));
+    return --left > 0;
+  };
+  const auto prefix = rows::key_prefix(id_, key_row::record);
+  TUTTI_TRY(scan_rows<key_record>(rows_, prefix + first_key_id(day * recorded_day_ms),
+                                  prefix + first_key_id(day * recorded_day_ms + 1), visit));
+  std::vector<key_record> records;
+  for (auto& record : offered) {
+    const auto is_gone = TUTTI_TRY(is_withdrawn(record));
+    if (!is_gone)
+      records.push_back(std::move(record));
+  }
+  return records;
+}
+
+result<bool> recorded_keys::is_withdrawn(const key_record& record) const {
+  for (const auto& [signal, seq_id] : record.offered) {
+    const auto event = TUTTI_TRY(read_row<stored_signal>(from_.of(signal_entity(signal)),
+                                                         rows::signal_instance(signal, seq_id)));
+    if (event && event->is_withdrawn)
+      return true;
+  }
+  return false;
+}
+
+/// Also removes the records of other parts than the defaults select.
+std::vector<std::string> recorded_keys::keys_from_events(const backfill_slot& slot,
+                                                         std::int64_t day,
+                                                         std::vector<key_record>& records) {
+  std::vector<std::string> names;
+  for (const auto& name : names_) {
+    const auto planned = default_of_key(definition_, plan_.asked.run_params, name, day);
+    const auto is_fixed
+      = planned && planned == default_of_key(definition_, plan_.asked.run_params, name, day + 1);
+    // A pattern covers all files of its date.
+    if (!is_fixed && (records.empty() || (planned && planned->find('*') != std::string::npos)))
+      continue;
+    const auto first = records.empty() ? std::string{} : recorded_value(records.front(), name);
+    if (is_file_name(first) || (planned && (planned->empty() || is_file_name(*planned)))) {
+      names.push_back(name);
+      continue;
+    }
+    std::erase_if(records, [&](const auto& record) {
+      return planned && recorded_value(record, name) != *planned;
+    });
+    // A number may name a delivery as well as a part.
+    if (planned && records.empty() && !first.empty() && digits_at(first, 0) == first.size())
+      refuse(slot, name,
+             fmt::format("that date has [{}], but the default is [{}]", first, *planned));
+  }
+  return names;
+}
+
+status recorded_keys::take_params(backfill_slot& slot, const key_record& record,
+                                  const std::vector<std::string>& names) {
+  const auto key = record.key.id();
+  const auto offer = TUTTI_TRY(read_row<start_run>(rows_, rows::of_key(id_, key_row::offer, key)));
+  const auto kept
+    = TUTTI_TRY(read_row<key_request>(rows_, rows::of_key(id_, key_row::request, key)));
+  auto recorded = offer ? offer->request.run_params.value_or(model::param_map{})
+                        : kept.value_or(key_request{}).run_params;
+  const auto is_date_key = [&](const std::string& name) {
+    return model::is_date_key_name(name) && !model::is_built_in_date_key(name);
+  };
+  // The date keeps the spelling of the event.
+  recorded.erase_if([&](const auto& param) {
+    return plan_.asked.run_params.contains(param.first)
+           || (std::ranges::count(names, param.first) == 0 && !is_date_key(param.first));
+  });
+  // A start omits no key, unless it has used the default.
+  for (const auto& name : names)
+    if (!recorded.contains(name)
+        && default_of_key(definition_, {}, name, slot.day) != recorded_value(record, name))
+      refuse(slot, name, "the event of that date had no such key");
+  slot.time.event_params = std::move(recorded);
   return unit{};
+}
+
+void recorded_keys::refuse(const backfill_slot& slot, const std::string& name,
+                           const std::string& cause) {
+  if (!plan_.refusal)
+    plan_.refusal = bad_request(fmt::format(
+      "cannot backfill {0} of workflow [{1}]: start_on takes [{2}] from an event, and {3}; set it "
+      "with -p {2}=VALUE, which may refer to the date, or restart the runs that those dates have",
+      slot.time.label, id_, name, cause));
+}
+
+void recorded_keys::finish() {
+  const auto is_future = [](const auto& slot) { return slot.status == key_status::future; };
+  if (!skipped_.empty() && plan_.asked.after == 0 && std::ranges::all_of(plan_.slots, is_future))
+    refuse({.time = {.label = skipped_.front()}}, skipped_key_, "no date of the range has one");
+  else if (!skipped_.empty())
+    plan_.warnings.push_back(fmt::format(
+      "{}{} is skipped, because it has no event that sets [{}]", skipped_.front(),
+      skipped_.size() > 1 ? fmt::format(" (and {} more)", skipped_.size() - 1) : "", skipped_key_));
+  if (plan_.refusal)
+    plan_.warnings.push_back(plan_.refusal->message);
 }
 
 } // namespace tutti::engine::views

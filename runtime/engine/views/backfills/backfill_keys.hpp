@@ -4,9 +4,36 @@
 
 namespace tutti::engine::views {
 
-/// A backfill has no events, so all its runs get the same default for a key of `start_on`. Sets
-/// `plan.refusal` if that would process a missing date with the input of another.
-status check_event_keys(const shard_reader& from, backfill_plan& plan,
-                        const model::workflow& definition);
+/// Gives the dates of a backfill the keys of `start_on` that their recorded events have. That
+/// applies to a key without a default, and to a path. Any other default selects a part of each
+/// date.
+class recorded_keys {
+public:
+  recorded_keys(const shard_reader& from, const model::workflow& definition, backfill_plan& plan);
+
+  /// False if the date has no event to run with. May set the refusal of the plan.
+  result<bool> apply(expected_keys& keys, backfill_slot& slot);
+
+  /// Adds the warnings to the plan.
+  void finish();
+
+private:
+  result<std::vector<key_record>> records_of(std::int64_t day) const;
+  result<bool> is_withdrawn(const key_record& record) const;
+  std::vector<std::string> keys_from_events(const backfill_slot& slot, std::int64_t day,
+                                            std::vector<key_record>& records);
+  status take_params(backfill_slot& slot, const key_record& record,
+                     const std::vector<std::string>& names);
+  void refuse(const backfill_slot& slot, const std::string& name, const std::string& cause);
+
+  const shard_reader& from_;
+  const model::workflow& definition_;
+  backfill_plan& plan_;
+  const std::string& id_;
+  const row_reader& rows_;
+  std::vector<std::string> names_; ///< the keys that the request does not set
+  std::vector<std::string> skipped_;
+  std::string skipped_key_;
+};
 
 } // namespace tutti::engine::views

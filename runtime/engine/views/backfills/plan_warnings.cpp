@@ -129,7 +129,10 @@ status add_plan_warnings(const shard_reader& from, backfill_plan& plan,
       plan.warnings.push_back(*std::move(warning));
   if (plan.slots.empty())
     return unit{};
-  if (auto warning = unset_keys_warning(definition, plan.asked.run_params))
+  if (auto warning = unset_keys_warning(definition, plan.asked.run_params);
+      warning && !plan.refusal && std::ranges::any_of(plan.slots, [](const backfill_slot& slot) {
+        return slot.missing() && !slot.time.event_params;
+      }))
     plan.warnings.push_back("the backfill has " + *warning);
   return missing_time_check{from, plan}.run();
 }

@@ -4,6 +4,7 @@
 #include "runtime/engine/signal/declarations.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/views/catalog/entries.hpp"
+#include "runtime/model/environments/names.hpp"
 
 namespace tutti::engine::views::survey {
 
@@ -20,6 +21,10 @@ std::string without_empty_name(std::string key) {
 json::array catalog_elements(catalog_entries& entries, const std::string& name,
                              const catalog_query& query) {
   json::array elements;
+  // Production lists its tables as datasets.
+  if (!query.lists_datasets && model::environment_of(name).empty()
+      && !entries.is_used_as_signal(name))
+    return elements;
   for (const auto& node : query.lists_datasets ? entries.datasets_named(name)
                                                : std::vector{lineage_node{.name = name}})
     if (auto entry = entries.json_of(node, false);

@@ -4,6 +4,7 @@
 #include "runtime/engine/signal/declarations.hpp"
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/signal/members.hpp"
+#include "runtime/engine/signal/withdrawal.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 
@@ -44,7 +45,9 @@ partition_event partition_event_of(std::int64_t seq_id, stored_signal& event) {
           .params = std::move(event.what.params).value_or(model::signal_values{}),
           .time = announce_time(event),
           .is_refreshed = event.refresh_time != 0,
-          .producer = producer_of_event(event)};
+          .producer = producer_of_event(event),
+          .is_withdrawal = event.is_withdrawal,
+          .is_withdrawn = event.is_withdrawn};
 }
 
 bool is_declared_hour(const model::partition_scheme& scheme, const std::string& param) {
@@ -206,7 +209,12 @@ std::optional<partition_event> event_finder::latest(const std::string& signal) {
   const auto state = read_.from.shows_signal(signal)
                        ? read_.row<signal_state>(signal_entity(signal), rows::signal(signal))
                        : std::nullopt;
-  return state ? read_event(signal, state->latest) : std::nullopt;
+  auto newest = state ? read_event(signal, state->latest) : std::nullopt;
+  if (!newest || !newest->is_withdrawal)
+    return newest;
+  auto event = read_.take(read_latest_event(read_.from.of(signal_entity(signal)), signal))
+                 .value_or(std::nullopt);
+  return event ? std::optional{partition_event_of(event->what.seq_id, *event)} : std::nullopt;
 }
 
 const model::partition_scheme& event_finder::scheme(const std::string& signal) {
@@ -451,7 +459,8 @@ std::vector<partition_event> event_finder::find(run_input partition, std::size_t
   events.reserve(std::min(ids.size(), count));
   for (std::size_t i = 1; i <= std::min(ids.size(), count) && spend(); ++i) {
     auto event = read_event(partition.signal, ids[ids.size() - i]);
-    if (!event || !all_hold(partition.conditions, event->params, date_match::any_spelling))
+    if (!event || event->is_withdrawn
+        || !all_hold(partition.conditions, event->params, date_match::any_spelling))
       continue;
     normalize_hour(declared, event->params);
     if (has_key_values(event->params, partition.params))
@@ -467,7 +476,9 @@ std::vector<partition_event> event_finder::find(const std::string& signal,
   run_input partition{.signal = signal};
   for (const auto& [name, value] : params)
     partition.params.set(name, {value});
-  return find(std::move(partition), count);
+  auto events = find(std::move(partition), count);
+  std::erase_if(events, [](const partition_event& event) { return event.is_withdrawal; });
+  return events;
 }
 
 void event_finder::add_values(const std::string& signal, const std::string& param,
@@ -490,7 +501,10 @@ void event_finder::add_values(const std::string& signal, const std::string& para
       const auto* value = event ? event->params.find(param) : nullptr;
       if (!value)
         break;
-      const auto listed = form(model::key_text(*value));
+      // A date that was announced by mistake must not make all days up to it expected.
+      const auto own = model::key_text(*value);
+      const auto is_absent = event->is_withdrawal && find(signal, {{param, own}}).empty();
+      const auto listed = is_absent ? std::nullopt : form(own);
       if (listed && range.contains(*listed)) {
         values.insert(*listed);
         scan.added.insert(*listed);

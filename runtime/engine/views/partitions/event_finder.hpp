@@ -51,7 +51,7 @@ public:
   /// and is returned normalized.
   std::vector<partition_event> find(run_input partition, std::size_t count = events_max);
 
-  /// The same for the `key_text` of some params.
+  /// The same for the `key_text` of some params, without withdrawals.
   std::vector<partition_event> find(const std::string& signal,
                                     const ordered_map<std::string>& params,
                                     std::size_t count = events_max);

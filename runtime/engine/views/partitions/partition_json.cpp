@@ -1,6 +1,8 @@
 /// Writes the parts of a value as JSON.
 
 #include "runtime/engine/views/partitions/partition_parts.hpp"
+#include "runtime/model/json.hpp"
+#include "runtime/model/signals/signal_keys.hpp"
 
 #include <algorithm>
 #include <array>
@@ -37,6 +39,27 @@ void put_part_runs(json::object& out, const partition_part& part) {
     out.emplace("failed_run", reasons::run_json(part.producer->name_of(*record.last)));
 }
 
+/// What the last success of the part's key has read.
+void add_part_inputs(json::array& out, const shard_reader& from, const partition_part& part) {
+  if (!part.event || !part.producer)
+    return;
+  for (const auto& input :
+       (part.earlier_run ? part.earlier_run : part.producer)->record.inputs.all) {
+    if (out.size() == listed_parts_max || !from.shows_signal(input.signal))
+      continue;
+    json::object params;
+    if (!input.window_param.empty())
+      params[input.window_param]
+        = text(model::iso_date_of(input.first_day) + ".." + model::iso_date_of(input.last_day));
+    for (const auto& [name, value] : input.params)
+      params[name] = model::to_json(value);
+    json::object entry{{"signal", text(input.signal)}, {"params", std::move(params)}};
+    if (input.read_seq_id != 0)
+      entry["seq_id"] = input.read_seq_id;
+    out.push_back(std::move(entry));
+  }
+}
+
 /// `parts`: their number, and the first of those that need a run.
 json::object parts_json(const std::vector<partition_part>& parts) {
   json::object out{{"total", parts.size()}};
@@ -66,6 +89,7 @@ json::object partition_value_json(const shard_reader& from, const std::string& v
   auto state = part_state::present;
   const partition_event* newest = nullptr;
   json::array causes;
+  json::array inputs;
   json::object out{{"value", text(value)}, {"state", nullptr}};
   put_partition_date(out, value);
   for (const auto& part : parts) {
@@ -76,6 +100,7 @@ json::object partition_value_json(const shard_reader& from, const std::string& v
       const auto& own = (part.earlier_run ? part.earlier_run : part.producer)->causes;
       causes.insert(causes.end(), own.begin(), own.end());
     }
+    add_part_inputs(inputs, from, part);
     put_partial_input(out, part);
     put_part_runs(out, part);
   }
@@ -86,6 +111,8 @@ json::object partition_value_json(const shard_reader& from, const std::string& v
     if (const auto& run = newest->producer; run && from.shows_workflow(run->workflow_id))
       out["producer"] = reasons::run_json({run->workflow_id, run->instance_id, run->run_id});
   }
+  if (!inputs.empty())
+    out["inputs"] = std::move(inputs);
   if (!causes.empty())
     out["causes"] = std::move(causes);
   if (parts.size() > 1)

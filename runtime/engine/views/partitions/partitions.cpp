@@ -1,6 +1,8 @@
 #include "runtime/engine/views/partitions/partitions.hpp"
 
 #include "runtime/engine/signal/members.hpp"
+#include "runtime/engine/views/catalog/checks.hpp"
+#include "runtime/engine/views/catalog/unwritten_tables.hpp"
 #include "runtime/engine/views/partitions/declared_signals.hpp"
 #include "runtime/engine/views/partitions/partition_parts.hpp"
 #include "runtime/engine/views/partitions/signal_links.hpp"
@@ -51,6 +53,7 @@ public:
           || (is_declared_ && !listed.empty() && events_.reads() > declared_page_reads_max))
         break;
       auto row = partition_value_json(read_.from, value, parts_of(value));
+      put_checks_and_withdrawal(row, value);
       // What could not be read would look missing or up to date.
       if (events_.is_exhausted() && !listed.empty())
         break;
@@ -77,6 +80,8 @@ public:
                                             static_cast<std::size_t>(part.grid_state()))];
       json::object column{{"value", text(value)}, {"states", text(states)}};
       put_partition_date(column, value);
+      if (checks_of(value).count(model::check_status::failed) > 0)
+        column["check_failed"] = true;
       columns.push_back(std::move(column));
     });
     TUTTI_TRY(cursor);
@@ -165,7 +170,33 @@ private:
     return rows;
   }
 
+  run_input partition_named(const std::string& value) const {
+    run_input partition{.signal = query_.signal};
+    for (const auto& [name, own] : query_.params)
+      partition.params.set(name, {own});
+    partition.params.set(param_, {value});
+    return partition;
+  }
+
+  check_list checks_of(const std::string& value) {
+    if (!checks_)
+      checks_.emplace(links_of_data_, links_of_data_.of_signal(query_.signal));
+    return checks_->of_partition(partition_named(value).params);
+  }
+
+  void put_checks_and_withdrawal(json::object& row, const std::string& value) {
+    constexpr std::size_t listed_max = 20;
+    if (auto checks = checks_of(value).to_json(listed_max); !checks.empty())
+      row["checks"] = std::move(checks);
+    if (row.at("state") == "missing")
+      if (const auto newest = events_.find(partition_named(value), 1);
+          !newest.empty() && newest.front().is_withdrawal)
+        row["withdrawn"] = true;
+  }
+
   error no_events() const {
+    if (auto problem = unwritten_table_text(read_.from, query_.signal); !problem.empty())
+      return {ec::not_found, std::move(problem)};
     return {ec::not_found, fmt::format("signal [{}] has no events", query_.signal)};
   }
 
@@ -278,6 +309,8 @@ private:
   std::vector<std::string> producer_ids_;
   producer_keys producers_;
   part_finder parts_{read_, events_, keys_, producers_, query_.signal};
+  data_links links_of_data_{read_};
+  std::optional<check_reader> checks_;
   std::string param_;
   std::optional<value_calendar> calendar_;
   bool is_declared_ = false; ///< the declaration says which parts each value has

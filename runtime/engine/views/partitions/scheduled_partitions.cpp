@@ -1,11 +1,13 @@
 #include "runtime/engine/views/partitions/scheduled_partitions.hpp"
 
+#include "runtime/engine/keys/run_partition.hpp"
 #include "runtime/engine/params/param_rules.hpp"
 #include "runtime/engine/signal/members.hpp"
 #include "runtime/engine/start/build.hpp"
 #include "runtime/engine/state/backfill.hpp"
 #include "runtime/engine/views/partitions/key_range.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
+#include "runtime/model/signals/table_names.hpp"
 
 #include <algorithm>
 
@@ -155,8 +157,12 @@ std::vector<model::signal_values> scheduled_partitions::evaluate(const start_run
                             .request = &request};
   auto spec = outline_run(inputs, context_);
   std::vector<model::signal_values> announced;
-  if (spec && evaluate_run(*spec, inputs, context_))
-    add_announcements(*spec, workflow.steps, announced);
+  if (!spec || !evaluate_run(*spec, inputs, context_))
+    return announced;
+  add_announcements(*spec, workflow.steps, announced);
+  if (announced.empty() && model::is_table_signal(signal_))
+    normalize_hour(scheme_,
+                   announced.emplace_back(partition_of_run({*spec, definition_, nullptr})));
   return announced;
 }
 

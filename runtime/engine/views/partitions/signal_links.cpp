@@ -1,5 +1,7 @@
 #include "runtime/engine/views/partitions/signal_links.hpp"
 
+#include "runtime/model/signals/table_names.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -26,6 +28,10 @@ std::vector<std::string> link_walker::signals(const std::string& workflow_id, bo
   const auto& uses = read_.uses(workflow_id);
   auto names = are_outputs ? literal_names(uses, {use_role::announces})
                            : literal_names(uses, {use_role::triggers, use_role::awaited});
+  if (are_outputs)
+    for (const auto& link : read_.datasets(workflow_id))
+      if (link.writes && !link.dataset.table.empty())
+        names.push_back(link.dataset.table);
   std::erase_if(names, [this](const auto& name) { return !read_.from.shows_signal(name); });
   return names;
 }
@@ -37,9 +43,11 @@ std::vector<std::string> link_walker::workflows(const std::string& signal, bool 
     scan.add_producers(signal);
   else
     scan.add_all(rows::use_prefix(use_kind::signal, signal));
+  if (are_producers && model::is_table_signal(signal))
+    scan.add_all(rows::facet_prefix(facet::table, signal));
   for (auto row = scan.next(); row && ids.size() < linked_workflows_max; row = scan.next())
     if (std::ranges::count(signals(row->id(), are_producers), signal) > 0
-        && !read_.entry(row->id())->trial)
+        && !read_.entry(row->id())->trial && (ids.empty() || ids.back() != row->id()))
       ids.push_back(row->id());
   incomplete_ = incomplete_ || scan.more() || ids.size() == linked_workflows_max;
   return ids;

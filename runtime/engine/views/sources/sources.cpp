@@ -1,11 +1,13 @@
 #include "runtime/engine/views/sources/sources.hpp"
 
 #include "runtime/base/base64.hpp"
+#include "runtime/base/wait_reasons.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/signal/source/check.hpp"
 #include "runtime/engine/signal/source/decode.hpp"
 #include "runtime/engine/signal/source/rules.hpp"
+#include "runtime/engine/views/catalog/unwritten_tables.hpp"
 #include "runtime/engine/views/size.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/sources/types.hpp"
@@ -211,6 +213,8 @@ std::string source_problems_text(const shard_reader& from, const step_state& att
   for (const auto& signal : signals)
     if (const auto problem = source_problem_of(from, signal))
       text += "; " + problem->message;
+    else if (const auto unwritten = unwritten_table_text(from, signal); !unwritten.empty())
+      text += "; " + unwritten;
   return text;
 }
 
@@ -230,6 +234,12 @@ void add_source_reasons(boost::json::array& out, const shard_reader& from,
                                         {"fields", boost::json::object{{"name", signal}}},
                                         {"since", problem->since},
                                         {"message", problem->message}});
+    else if (const auto unwritten = unwritten_table_text(from, signal); !unwritten.empty())
+      out.push_back(boost::json::object{{"subject", "signal trigger"},
+                                        {"waits_for", "signal"},
+                                        {"reason", wait_reason::signal},
+                                        {"fields", boost::json::object{{"name", signal}}},
+                                        {"message", unwritten}});
 }
 
 } // namespace tutti::engine::views

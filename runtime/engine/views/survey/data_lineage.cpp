@@ -1,6 +1,7 @@
 #include "runtime/engine/views/survey/data_lineage.hpp"
 
 #include "runtime/model/environments/names.hpp"
+#include "runtime/model/signals/table_names.hpp"
 
 #include <fmt/format.h>
 
@@ -11,16 +12,12 @@ namespace tutti::engine::views::survey {
 
 namespace {
 
-data_edge step_edge(const std::string& workflow_id, const dataset_link& link) {
-  const lineage_node workflow{.kind = node_kind::workflow, .name = workflow_id};
-  const lineage_node dataset{.kind = node_kind::dataset,
-                             .name = link.dataset.name,
-                             .name_space = link.dataset.name_space};
-  return {.from = link.writes ? workflow : dataset,
-          .to = link.writes ? dataset : workflow,
-          .kind = link.writes ? "writes" : "reads",
-          .step_id = link.step_id,
-          .time = link.time};
+data_edge feed_edge(const model::dataset& input, const dataset_link& write) {
+  return {.from = node_of_dataset(input),
+          .to = node_of_dataset(write.dataset.id()),
+          .kind = "feeds",
+          .step_id = write.step_id,
+          .time = write.time};
 }
 
 data_edge watch_edge(const source_view& source) {
@@ -44,6 +41,13 @@ data_edge file_watch_edge(const source_view& source, const model::dataset& file)
   return edge;
 }
 
+void put_reported_fields(json::object& out, const dataset_link& link) {
+  for (const auto& [name, value] :
+       {std::pair{"description", link.dataset.description}, {"table", link.dataset.table}})
+    if (!value.empty() && (link.writes || !out.contains(name)))
+      out[name] = text(value);
+}
+
 const lineage_node& dataset_end(const data_edge& edge) {
   return edge.from.kind == node_kind::dataset ? edge.from : edge.to;
 }
@@ -59,12 +63,43 @@ std::string lineage_node::id() const {
   return fmt::format("{}:{}{}{}", to_string(kind), name_space, name_space.empty() ? "" : "/", name);
 }
 
-const dataset_links& data_lineage::links_of(const std::string& workflow_id) {
-  const auto [entry, is_new] = links_.try_emplace(workflow_id);
-  if (is_new && read_.entry(workflow_id))
-    entry->second
-      = read_.take(read_dataset_links(workflow_id, read_.from.of(workflow_entity(workflow_id))))
-          .value_or(dataset_links{});
+lineage_node node_of_dataset(const model::dataset& dataset) {
+  return {.kind = node_kind::dataset, .name = dataset.name, .name_space = dataset.name_space};
+}
+
+const data_lineage::link_index& data_lineage::fed_by(const std::string& workflow_id) {
+  const auto [entry, is_new] = fed_.try_emplace(workflow_id);
+  if (is_new)
+    for (const auto& link : read_.datasets(workflow_id))
+      if (link.dataset.inputs)
+        for (const auto& input : *link.dataset.inputs)
+          entry->second.emplace(input, &link);
+  return entry->second;
+}
+
+data_edge data_lineage::step_edge(const std::string& workflow_id, const dataset_link& link) {
+  const lineage_node workflow{.kind = node_kind::workflow, .name = workflow_id};
+  const auto dataset = node_of_dataset(link.dataset.id());
+  return {.from = link.writes ? workflow : dataset,
+          .to = link.writes ? dataset : workflow,
+          .kind = link.writes ? "writes" : "reads",
+          .step_id = link.step_id,
+          .time = link.time,
+          .has_feeds = link.writes ? link.dataset.inputs.has_value()
+                                   : link.dataset.is_checked
+                                       || fed_by(workflow_id).contains(link.dataset.id())};
+}
+
+const std::vector<std::string>& data_lineage::workflows_with(facet kind, const std::string& name) {
+  constexpr std::size_t found_max = 1000;
+  const auto [entry, is_new] = workflows_.try_emplace(rows::facet_prefix(kind, name));
+  if (is_new) {
+    merged_scan scan{read_, false, found_max};
+    scan.add_all(entry->first);
+    while (const auto row = scan.next())
+      entry->second.push_back(row->id());
+    incomplete_ = incomplete_ || scan.more();
+  }
   return entry->second;
 }
 
@@ -87,15 +122,11 @@ const source_view* data_lineage::source(const std::string& signal) {
 }
 
 std::vector<data_edge> data_lineage::edges_by_dataset_name(const std::string& name) {
-  constexpr std::size_t found_max = 1000;
   std::vector<data_edge> edges;
-  merged_scan scan{read_};
-  scan.add_all(rows::facet_prefix(facet::dataset, name));
-  for (auto row = scan.next(); row && edges.size() < found_max; row = scan.next())
-    for (const auto& link : links_of(row->id()).links)
+  for (const auto& id : workflows_with(facet::dataset, name))
+    for (const auto& link : read_.datasets(id, name))
       if (link.dataset.name == name)
-        edges.push_back(step_edge(row->id(), link));
-  incomplete_ = incomplete_ || scan.more() || edges.size() >= found_max;
+        edges.push_back(step_edge(id, link));
   for (const auto& watcher : sources())
     if (!name.empty() && watcher.status.dataset_name == name)
       edges.push_back(watch_edge(watcher));
@@ -112,25 +143,60 @@ void data_lineage::add_watched_files(const source_view& source, std::vector<data
   while (const auto row = scan.next())
     workflow_ids.emplace(row->suffix().data() + row->id().size() + 1);
   for (const auto& id : workflow_ids)
-    for (const auto& link : links_of(id).links)
-      if (link.writes && watches_file(source, link.dataset))
-        edges.push_back(file_watch_edge(source, link.dataset));
+    for (const auto& link : read_.datasets(id))
+      if (link.writes && watches_file(source, link.dataset.id()))
+        edges.push_back(file_watch_edge(source, link.dataset.id()));
+}
+
+/// The signal of a table appears only if a workflow names it.
+void data_lineage::add_dataset_edges(const lineage_node& node, std::vector<data_edge>& edges) {
+  const model::dataset dataset{.name_space = node.name_space, .name = node.name};
+  for (const auto& id : workflows_with(facet::dataset, node.name)) {
+    for (auto [at, end] = fed_by(id).equal_range(dataset); at != end; ++at)
+      edges.push_back(feed_edge(dataset, *at->second));
+    for (const auto& link : read_.datasets(id, node.name)) {
+      if (!link.writes || link.dataset.id() != dataset)
+        continue;
+      for (const auto& input : link.dataset.inputs.value_or(std::vector<model::dataset>{}))
+        edges.push_back(feed_edge(input, link));
+      if (const auto& table = link.dataset.table;
+          !table.empty() && !workflows_with(facet::signal, table).empty())
+        edges.push_back({.from = node, .to = {.name = table}, .kind = "announces"});
+    }
+  }
+  for (const auto& watcher : sources())
+    if (watches_file(watcher, dataset))
+      edges.push_back(file_watch_edge(watcher, dataset));
+}
+
+void data_lineage::add_table_edges(const std::string& table, std::vector<data_edge>& edges) {
+  for (const auto& id : workflows_with(facet::table, table))
+    for (const auto& link : read_.datasets(id))
+      if (link.writes && link.dataset.table == table)
+        edges.push_back(
+          {.from = node_of_dataset(link.dataset.id()), .to = {.name = table}, .kind = "announces"});
 }
 
 std::vector<data_edge> data_lineage::edges_of(const lineage_node& node) {
   std::vector<data_edge> edges;
+  const auto is_production = model::environment_of(node.name).empty();
+  if (node.is_signal() && is_production && model::is_table_signal(node.name))
+    add_table_edges(node.name, edges);
   if (node.kind == node_kind::workflow) {
-    for (const auto& link : links_of(node.name).links)
-      edges.push_back(step_edge(node.name, link));
+    for (const auto& link : read_.datasets(node.name))
+      if (is_production)
+        edges.push_back(step_edge(node.name, link));
+      else if (link.writes && !link.dataset.table.empty())
+        edges.push_back({.from = node,
+                         .to = {.name = link.dataset.table},
+                         .kind = "announces",
+                         .step_id = link.step_id});
   } else if (node.kind == node_kind::dataset) {
     edges = edges_by_dataset_name(node.name);
     std::erase_if(edges, [&](const auto& edge) {
       return dataset_end(edge).name_space != node.name_space;
     });
-    const model::dataset file{.name_space = node.name_space, .name = node.name};
-    for (const auto& watcher : sources())
-      if (watches_file(watcher, file))
-        edges.push_back(file_watch_edge(watcher, file));
+    add_dataset_edges(node, edges);
   } else if (const auto* watcher = source(node.name)) {
     edges.push_back({.from = {.kind = node_kind::source, .name = node.name},
                      .to = {.kind = node_kind::signal, .name = node.name},
@@ -168,6 +234,10 @@ json::object data_lineage::describe(const lineage_node& node) {
   json::object out{{"name", text(node.name)}};
   if (node.kind == node_kind::dataset) {
     out["namespace"] = text(node.name_space);
+    for (const auto& id : workflows_with(facet::dataset, node.name))
+      for (const auto& link : read_.datasets(id, node.name))
+        if (link.dataset.name == node.name && link.dataset.name_space == node.name_space)
+          put_reported_fields(out, link);
   } else if (const auto* watcher = source(node.name)) {
     out["type"] = text(watcher->definition.type);
     out["owner"] = text(watcher->definition.owner);

@@ -31,12 +31,15 @@ struct lineage_node {
   std::string id() const;
 };
 
+lineage_node node_of_dataset(const model::dataset& dataset);
+
 struct data_edge {
   lineage_node from{};
   lineage_node to{};
-  std::string_view kind{}; ///< `reads`, `writes`, `watches`, `announces` or `calls`
+  std::string_view kind{}; ///< `reads`, `writes`, `feeds`, `watches`, `announces` or `calls`
   std::string step_id{};
   time_ms time = 0;
+  bool has_feeds = false; ///< edges of the kind `feeds` say what this read or write is linked to
 };
 
 class data_lineage {
@@ -60,13 +63,21 @@ public:
   bool incomplete() const { return incomplete_; }
 
 private:
-  const dataset_links& links_of(const std::string& workflow_id);
+  using link_index = std::multimap<model::dataset, const dataset_link*>;
+
+  /// The writes of a workflow by their inputs.
+  const link_index& fed_by(const std::string& workflow_id);
+  data_edge step_edge(const std::string& workflow_id, const dataset_link& link);
+  const std::vector<std::string>& workflows_with(facet kind, const std::string& name);
+  void add_dataset_edges(const lineage_node& node, std::vector<data_edge>& edges);
+  void add_table_edges(const std::string& table, std::vector<data_edge>& edges);
   std::vector<data_edge> edges_by_dataset_name(const std::string& name);
   /// Adds the files that steps write to a watched directory.
   void add_watched_files(const source_view& source, std::vector<data_edge>& edges);
 
   reader& read_;
-  std::map<std::string, dataset_links> links_;
+  std::map<std::string, link_index> fed_;
+  std::map<std::string, std::vector<std::string>> workflows_; ///< by the prefix of a facet
   std::optional<std::vector<source_view>> sources_;
   bool incomplete_ = false;
 };

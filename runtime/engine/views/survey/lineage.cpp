@@ -1,9 +1,11 @@
+#include "runtime/base/text.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/trigger/keyed_join.hpp"
 #include "runtime/engine/trigger/state.hpp"
 #include "runtime/engine/views/survey/data_lineage.hpp"
 #include "runtime/engine/views/survey/signals.hpp"
 #include "runtime/engine/views/uses/usages.hpp"
+#include "runtime/model/signals/table_names.hpp"
 
 #include <fmt/format.h>
 
@@ -19,11 +21,12 @@ namespace {
 struct graph_limits {
   std::size_t nodes_max = 200;
   std::size_t edges_max = 1000;
-  std::size_t dependents_max = 200; ///< of one node
+  std::size_t dependents_max = 200;   ///< of one node
+  std::size_t extra_datasets_max = 0; ///< that do not count as nodes
 };
 
 /// Pages are not drawn. Most of a page is left for what follows the dependents of its first node.
-constexpr graph_limits lineage_page_limits{2000, 10'000, 500};
+constexpr graph_limits lineage_page_limits{2000, 50'000, 500, 10'000};
 constexpr std::size_t lineage_visits_max = 20'000;
 constexpr std::size_t unblocked_listed_max = 20;
 constexpr std::size_t events_max = 10;
@@ -35,21 +38,31 @@ struct lineage_edge {
   use link;
 };
 
-/// Where a page continues downstream: `REACHED:WORKFLOW:NODE`.
+/// How the walk has come to a workflow, which limits the edges that it follows from there.
+enum class reached_by : char {
+  dependency = 'd',
+  call = 'c',
+  feed = 'f', ///< one of its datasets, whose own edges lead on
+};
+
+/// Where a page continues: `REACHED:WORKFLOW:NODE`, with a capital letter for upstream.
 struct lineage_cursor {
-  bool is_only_called = false;
+  reached_by reached = reached_by::dependency;
   std::string after{}; ///< the last of the node's dependents that is listed
   std::string node_id{};
+  bool is_upstream = false;
 
   std::string encode() const {
-    return fmt::format("{}:{}:{}", is_only_called ? 'c' : 'd', after, node_id);
+    const std::string letter(1, static_cast<char>(reached));
+    return fmt::format("{}:{}:{}", is_upstream ? upper(letter) : letter, after, node_id);
   }
 
   static result<lineage_cursor> parse(const std::string& cursor) {
     const auto end = cursor.find(':', 2);
-    if (end == std::string::npos || (!cursor.starts_with("c:") && !cursor.starts_with("d:")))
+    if (end == std::string::npos || cursor.find_first_of("cdfDF") != 0 || cursor[1] != ':')
       return bad_request("cursor must be one of the next_cursors of an earlier response");
-    return lineage_cursor{cursor[0] == 'c', cursor.substr(2, end - 2), cursor.substr(end + 1)};
+    return lineage_cursor{static_cast<reached_by>(lower(cursor[0])), cursor.substr(2, end - 2),
+                          cursor.substr(end + 1), cursor[0] != lower(cursor[0])};
   }
 };
 
@@ -86,14 +99,14 @@ public:
       read_(context.read),
       data_(with_data ? &context.data : nullptr) {}
 
-  /// Walks downstream at any distance. The first node always advances.
+  /// Walks in one direction at any distance. The first node always advances.
   void walk_page(const lineage_node& first, const lineage_cursor& cursor) {
     limits_ = lineage_page_limits;
     page_ = cursor;
     page_.node_id = first.id();
-    if (cursor.is_only_called)
-      only_called_.insert(first.name);
-    walk(first, static_cast<std::int64_t>(limits_.nodes_max), false);
+    reached_[first.id()] = cursor.reached;
+    walk(first, static_cast<std::int64_t>(limits_.nodes_max + limits_.extra_datasets_max),
+         cursor.is_upstream);
   }
 
   /// Goes outwards level by level. A hop is two edges, such as from a signal to the next signal.
@@ -102,15 +115,18 @@ public:
     follows_callers_ = !upstream;
     if (upstream)
       open_.emplace_back(focus, -1);
-    open_.emplace_back(focus, 1);
+    if (!page_.is_upstream)
+      open_.emplace_back(focus, 1);
+    depth_max_ = 2 * hops;
     for (; !open_.empty() && !read_.failed(); open_.pop_front()) {
       const auto& [node, depth] = open_.front();
-      if (std::abs(depth) > 2 * hops)
-        break;
+      if (std::abs(depth) > depth_max_)
+        continue;
       if (node.kind == node_kind::workflow)
         follow_own_uses(node, depth);
       if (node.is_signal()) {
-        follow_events(node, depth);
+        if (depth > 0 || !data_ || !node.name.starts_with(model::table_signal_prefix))
+          follow_events(node, depth);
         follow_dependents(node, depth);
       }
       if (!data_)
@@ -118,7 +134,7 @@ public:
       follow_data(node, depth);
       // A caller waits for a subworkflow whose input is late, but not for its other callers.
       if (node.kind == node_kind::workflow
-          && (depth < 0 || (follows_callers_ && !only_called_.contains(node.name))))
+          && (depth < 0 || (follows_callers_ && reached(node) != reached_by::call)))
         follow_dependents(node, depth);
     }
   }
@@ -136,6 +152,8 @@ public:
   bool incomplete() const { return incomplete_ || (data_ && data_->incomplete()); }
 
   const std::set<std::string>& next_cursors() const { return next_cursors_; }
+
+  const std::set<std::string>& upstream_cursors() const { return upstream_cursors_; }
 
   json::object answer(const lineage_node& focus, std::int64_t event) {
     json::object out{{"focus", text(focus.id())},
@@ -168,6 +186,11 @@ private:
              : node.kind != node_kind::workflow || read_.from.shows_workflow(node.name);
   }
 
+  reached_by reached(const lineage_node& node) const {
+    const auto found = reached_.find(node.id());
+    return found == reached_.end() ? reached_by::dependency : found->second;
+  }
+
   bool is_at_page_start() const {
     return !open_.empty() && open_.front().first.id() == page_.node_id;
   }
@@ -176,13 +199,10 @@ private:
   /// client that skips repeated cursors comes to an end.
   void truncate(const std::string& after = {}) {
     const auto& [node, depth] = open_.front();
-    if (depth < 0)
-      incomplete_ = true;
-    else
-      next_cursors_.insert(
-        lineage_cursor{node.kind == node_kind::workflow && only_called_.contains(node.name),
-                       is_at_page_start() ? after : std::string{}, node.id()}
-          .encode());
+    (depth < 0 ? upstream_cursors_ : next_cursors_)
+      .insert(lineage_cursor{reached(node), is_at_page_start() ? after : std::string{}, node.id(),
+                             depth < 0}
+                .encode());
   }
 
   bool has_capacity(std::size_t size, std::size_t size_max) {
@@ -203,7 +223,9 @@ private:
   void follow_own_uses(const lineage_node& node, std::int64_t depth) {
     for (const auto& used : read_.uses(node.name))
       if (used.kind == use_kind::signal && (used.role == use_role::announces) == (depth > 0)) {
-        if (visit({.name = used.name}, depth))
+        const auto is_other_table = reached(node) == reached_by::feed
+                                    && model::is_table_signal(used.name);
+        if (!is_other_table && visit({.name = used.name}, depth))
           add_edge({node.name, used});
       } else if (used.kind == use_kind::workflow && data_ && depth > 0
                  && context_.index.unrestricted().entry(used.name)) {
@@ -212,7 +234,7 @@ private:
         if (!visit(callee, depth))
           continue;
         if (is_new)
-          only_called_.insert(used.name);
+          reached_[callee.id()] = reached_by::call;
         add_edge({node.name, used});
       }
   }
@@ -259,12 +281,34 @@ private:
     }
   }
 
+  /// A workflow that the walk has entered by one table does not lead to its unrelated tables.
   void follow_data(const lineage_node& node, std::int64_t depth) {
-    for (const auto& edge : data_->edges_of(node))
-      if (const auto& next = depth > 0 ? edge.to : edge.from;
-          (depth > 0 ? edge.from : edge.to).id() == node.id() && is_visible(next)
-          && visit(next, depth))
-        add_data_edge(edge);
+    const auto skips_feeds = reached(node) == reached_by::feed;
+    if (skips_feeds && depth < 0)
+      return;
+    for (const auto& edge : data_->edges_of(node)) {
+      const auto& next = depth > 0 ? edge.to : edge.from;
+      const auto next_depth = edge.kind == "feeds" ? depth + (depth > 0 ? 1 : -1) : depth;
+      if ((depth > 0 ? edge.from : edge.to).id() != node.id() || !is_visible(next)
+          || (skips_feeds && edge.has_feeds) || std::abs(next_depth) > depth_max_)
+        continue;
+      const auto is_new = !node_ids_.contains(next.id());
+      if (!visit(next, next_depth))
+        continue;
+      if (next.kind == node_kind::workflow)
+        enter_workflow(next, edge, is_new, depth);
+      add_data_edge(edge);
+    }
+  }
+
+  void enter_workflow(const lineage_node& workflow, const data_edge& edge, bool is_new,
+                      std::int64_t depth) {
+    if (is_new && edge.has_feeds) {
+      reached_[workflow.id()] = reached_by::feed;
+    } else if (!edge.has_feeds && reached(workflow) == reached_by::feed) {
+      reached_.erase(workflow.id());
+      open_.emplace_back(workflow, depth + (depth > 0 ? 1 : -1));
+    }
   }
 
   void add_unblocked(json::object& event, const std::string& signal) {
@@ -330,8 +374,11 @@ private:
   }
 
   bool add_node(const lineage_node& node, std::int64_t depth) {
-    if (node_ids_.contains(node.id()) || !has_capacity(nodes_.size(), limits_.nodes_max))
+    if (node_ids_.contains(node.id())
+        || !has_capacity(nodes_.size() - std::min(dataset_count_, limits_.extra_datasets_max),
+                         limits_.nodes_max))
       return false;
+    dataset_count_ += node.kind == node_kind::dataset ? 1 : 0;
     node_ids_.insert(node.id());
     auto out = node_json(node);
     out["id"] = text(node.id());
@@ -466,7 +513,10 @@ private:
   std::set<std::tuple<std::string, std::string, std::string>> data_edge_ids_;
   std::map<std::string, signal_facts> facts_;
   std::set<std::string> node_ids_;
-  std::set<std::string> only_called_; ///< the workflows that the walk has reached by a call
+  std::map<std::string, reached_by> reached_;
+  std::set<std::string> upstream_cursors_;
+  std::size_t dataset_count_ = 0;
+  std::int64_t depth_max_ = 0;
   bool follows_callers_ = false;
   std::set<std::tuple<std::string, std::string, use_role>> edge_ids_;
   json::array nodes_;
@@ -492,7 +542,12 @@ result<lineage_node> find_focus(lineage_context& context, const std::string& foc
        {node_kind::signal, node_kind::workflow, node_kind::dataset, node_kind::source})
     if (focus.starts_with(fmt::format("{}:", to_string(known))))
       kind = known;
-  const auto name = kind ? focus.substr(focus.find(':') + 1) : focus;
+  const auto name = model::canonical_signal_name(kind ? focus.substr(focus.find(':') + 1) : focus);
+  // A table stands for its dataset, which has its inputs and readers.
+  if (!kind && model::is_table_signal(name))
+    for (const auto& edge : data.edges_of({.name = name}))
+      if (edge.from.kind == node_kind::dataset)
+        return edge.from;
   const auto may_be = [&](node_kind other) { return kind.value_or(other) == other; };
   if (may_be(node_kind::signal) && signal_exists(context, name))
     return lineage_node{.kind = node_kind::signal, .name = name};
@@ -519,6 +574,8 @@ json::object lineage_page(lineage_context& context, const lineage_node& first,
   response["affected"] = std::move(affected);
   if (const auto& next = graph.next_cursors(); !next.empty())
     response["next_cursors"] = json::array(next.begin(), next.end());
+  if (const auto& next = graph.upstream_cursors(); !next.empty())
+    response["upstream_cursors"] = json::array(next.begin(), next.end());
   return response;
 }
 
@@ -537,7 +594,10 @@ json::object lineage_around(lineage_context& context, const lineage_node& focus)
   if (has_more)
     response["next_cursors"].emplace_array().emplace_back(
       lineage_cursor{.node_id = focus.id()}.encode());
-  response["incomplete"] = has_more || graph.incomplete()
+  if (!graph.upstream_cursors().empty())
+    response["upstream_cursors"].emplace_array().emplace_back(
+      lineage_cursor{.node_id = focus.id(), .is_upstream = true}.encode());
+  response["incomplete"] = has_more || !graph.upstream_cursors().empty() || graph.incomplete()
                            || (request.affected && downstream.incomplete());
   return response;
 }

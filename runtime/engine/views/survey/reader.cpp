@@ -58,6 +58,24 @@ workflow_uses reader::load_uses(const std::string& id) {
   return version ? indexed_uses(*state, *version) : workflow_uses{};
 }
 
+const std::vector<dataset_link>& reader::datasets(const std::string& id) {
+  const auto [found, is_new] = datasets_.try_emplace(id);
+  auto& links = found->second;
+  if (is_new && entry(id)) {
+    links
+      = take(read_dataset_links(id, from.of(workflow_entity(id)))).value_or(dataset_links{}).links;
+    std::ranges::stable_sort(links, {}, [](const auto& link) { return lower(link.dataset.name); });
+  }
+  return links;
+}
+
+std::span<const dataset_link> reader::datasets(const std::string& id, const std::string& name) {
+  const auto& links = datasets(id);
+  const auto name_of = [](const dataset_link& link) { return lower(link.dataset.name); };
+  return {std::ranges::lower_bound(links, lower(name), {}, name_of),
+          std::ranges::upper_bound(links, lower(name), {}, name_of)};
+}
+
 bool reader::has_use_index(shard_no shard) {
   const auto [at, fresh] = use_indexes_.try_emplace(shard);
   if (fresh && !failed())

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/index/datasets.hpp"
 #include "runtime/engine/index/uses.hpp"
 #include "runtime/engine/views/survey/survey.hpp"
 #include "runtime/engine/views/why.hpp"
@@ -8,6 +9,7 @@
 #include <limits>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -63,6 +65,10 @@ public:
   const std::vector<use>& uses(const std::string& id);
   /// The same row, which the reader does not keep.
   workflow_uses load_uses(const std::string& id);
+  /// Sorted by name. Empty if there is no such workflow.
+  const std::vector<dataset_link>& datasets(const std::string& id);
+  /// Those of this name, in any namespace and letter case.
+  std::span<const dataset_link> datasets(const std::string& id, const std::string& name);
   bool has_use_index(shard_no shard);
   /// The IDs that follow it include the shard's workflows that announce the signal.
   std::string producer_prefix(shard_no shard, const std::string& signal);
@@ -86,6 +92,7 @@ private:
   std::map<std::string, std::optional<catalog_entry>> entries_;
   std::map<std::string, std::int64_t> usual_;
   std::map<std::string, std::vector<use>> uses_;
+  std::map<std::string, std::vector<dataset_link>> datasets_;
   std::map<shard_no, bool> use_indexes_;
 };
 

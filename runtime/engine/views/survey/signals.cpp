@@ -20,7 +20,8 @@ json::object step_place(reader& read, run_name run, const std::string& step_id) 
   return out;
 }
 
-json::object event_json(reader& read, const model::signal_instance& event) {
+json::object event_json(reader& read, const stored_signal& stored) {
+  const auto& event = stored.what;
   json::object values;
   if (event.params)
     for (const auto& [name, value] : *event.params)
@@ -28,6 +29,8 @@ json::object event_json(reader& read, const model::signal_instance& event) {
   json::object out{{"seq_id", event.seq_id},
                    {"time", event.create_time},
                    {"params", std::move(values)}};
+  if (!stored.has_data())
+    out["withdrawn"] = true;
   const auto* source = event.payload ? event.payload->find("signal_source") : nullptr;
   const auto parsed = model::parse_text(source ? source->text : "null");
   if (const auto* x = parsed ? parsed->if_object() : nullptr)
@@ -69,7 +72,7 @@ json::array signal_events(reader& read, const std::string& name, std::int64_t ne
   auto number = newest == 0 ? state.latest : std::min(newest, state.latest);
   for (; number >= state.oldest && count > 0; --number, --count)
     if (const auto event = read.row<stored_signal>(id, rows::signal_instance(name, number)))
-      out.push_back(event_json(read, event->what));
+      out.push_back(event_json(read, *event));
   return out;
 }
 

@@ -1,0 +1,148 @@
+#include "runtime/engine/views/catalog/unwritten_tables.hpp"
+
+#include "runtime/access/step_rights.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/engine/definition/uses.hpp"
+#include "runtime/engine/signal/rows.hpp"
+#include "runtime/engine/signal/state.hpp"
+#include "runtime/engine/views/catalog/data_links.hpp"
+#include "runtime/model/connections/connection.hpp"
+#include "runtime/model/environments/names.hpp"
+#include "runtime/model/json.hpp"
+#include "runtime/model/signals/table_names.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+
+namespace tutti::engine::views {
+
+namespace {
+
+/// Without its connection and schema.
+std::string bare_table_name(const std::string& signal) {
+  return lower(signal.substr(signal.find_last_of("./:") + 1));
+}
+
+/// The characters that remain without the common start and end.
+std::size_t name_difference(const std::string& a, const std::string& b) {
+  const auto start = std::ranges::mismatch(a, b).in1 - a.begin();
+  const auto end = std::mismatch(a.rbegin(), a.rend() - start, b.rbegin(), b.rend() - start).first
+                   - a.rbegin();
+  return std::max(a.size(), b.size()) - static_cast<std::size_t>(start + end);
+}
+
+std::string nearest_written_table(survey::reader& read, const std::string& signal,
+                                  std::size_t difference_max) {
+  const auto kind = model::name_used_by(signal, model::table_signal_prefix);
+  auto prefix = rows::signal(kind);
+  prefix.pop_back();
+  survey::merged_scan scan{read};
+  scan.add_all(prefix);
+  std::string nearest;
+  auto least = difference_max + 1;
+  while (const auto row = scan.next()) {
+    const auto name = kind + row->id();
+    const auto difference = name_difference(bare_table_name(name), bare_table_name(signal));
+    if (difference < least && read.from.shows_signal(name)
+        && read.take(model::decode<signal_state>(row->value)).value_or(signal_state{}).latest > 0) {
+      nearest = model::plain_name(name);
+      least = difference;
+    }
+  }
+  return nearest;
+}
+
+/// The models of dbt and the statements in a file are not part of the definition.
+bool may_name_table(const model::step& step, const std::string& table) {
+  auto words = lower(model::json_text(step.params.value_or(model::param_map{})));
+  if (lower(to_string(step.type)) == "dbt" || words.find(".sql\"") != std::string::npos)
+    return true;
+  std::ranges::replace_if(
+    words, [](unsigned char c) { return c < 0x80 && c != '_' && c != '-' && std::isalnum(c) == 0; },
+    ' ');
+  return words.find(' ' + bare_table_name(table) + ' ') != std::string::npos;
+}
+
+/// A workflow whose version has run has reported what it writes.
+bool has_future_writer(survey::reader& read, const std::string& table, const std::string& except) {
+  survey::data_links links{read};
+  auto is_incomplete = false;
+  if (!links.workflows_of(facet::producer, table, is_incomplete).empty()
+      || !links.workflows_of(facet::table, table, is_incomplete).empty())
+    return true;
+  const auto connection = std::string{model::connection_prefix} + model::connection_of_table(table);
+  for (const auto& id : links.workflows_of(facet::credential, connection, is_incomplete)) {
+    const auto state = id == except ? std::nullopt : read.workflow(id);
+    if (!state
+        || std::ranges::count(read.datasets(id), state->latest_version, &dataset_link::version_id)
+             > 0)
+      continue;
+    if (const auto definition = read.definition(*state);
+        definition && may_write_table(*definition, table))
+      return true;
+  }
+  return is_incomplete || read.failed();
+}
+
+bool has_signal_events(survey::reader& read, const std::string& signal) {
+  const auto state = read.row<signal_state>(signal_entity(signal), rows::signal(signal));
+  return read.failed() || (state && state->latest > 0);
+}
+
+} // namespace
+
+std::string unwritten_table_text(const shard_reader& from, const std::string& signal) {
+  survey::reader read{from};
+  if (!from.shows_signal(signal) || has_signal_events(read, signal))
+    return {};
+  const auto name = model::plain_name(signal);
+  const auto is_table = name.starts_with(model::table_signal_prefix);
+  const auto nearest = nearest_written_table(read, signal, is_table ? 2 : 0);
+  if (!is_table)
+    return nearest.empty()
+             ? nearest
+             : fmt::format("signal [{}] has no events; the table is named [{}]", name, nearest);
+  return fmt::format(
+    "no run has written [{}]; {}", name,
+    nearest.empty()
+      ? "check the name, which is table:CONNECTION/TABLE, or run the workflow that writes it"
+      : "did you mean [" + nearest + "]?");
+}
+
+bool may_write_table(const model::workflow& definition, const std::string& table) {
+  const auto uses = uses_of(definition);
+  if (const auto own = std::ranges::find(uses, table, &use::name); own != uses.end())
+    return own->role == use_role::announces;
+  const auto connection = model::connection_of_table(table);
+  return std::ranges::any_of(access::all_steps(definition.steps), [&](const model::step* step) {
+    const auto is_connected = [&](const use& used) {
+      return used.kind == use_kind::connection && used.name == connection
+             && used.step_id == std::string_view{step->id};
+    };
+    return std::ranges::any_of(uses, is_connected) && may_name_table(*step, table);
+  });
+}
+
+std::vector<std::string>
+unwritten_table_warnings(const shard_reader& from, const model::workflow& definition,
+                         const std::function<bool(const std::string&)>& is_pushed_with_it) {
+  constexpr std::size_t checked_max = 32;
+  std::set<std::string> tables;
+  for (const auto& used : uses_of(definition))
+    if (used.kind == use_kind::signal && used.role != use_role::announces
+        && tables.size() < checked_max
+        && model::plain_name(used.name).starts_with(model::table_signal_prefix))
+      tables.insert(used.name);
+  survey::reader read{from};
+  std::vector<std::string> warnings;
+  for (const auto& table : tables)
+    if (!has_signal_events(read, table) && !has_future_writer(read, table, definition.id)
+        && !(is_pushed_with_it && is_pushed_with_it(table)))
+      if (auto problem = unwritten_table_text(from, table); !problem.empty())
+        warnings.push_back(std::move(problem));
+  return warnings;
+}
+
+} // namespace tutti::engine::views

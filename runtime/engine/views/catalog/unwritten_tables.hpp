@@ -1,0 +1,21 @@
+#pragma once
+
+#include "runtime/engine/views/views.hpp"
+
+/// Finds the waits for tables that nobody writes. A shard that cannot be read yields no message.
+namespace tutti::engine::views {
+
+/// For a table without events, or a signal without events that is named like a table: says so, with
+/// the nearest name. Otherwise empty.
+std::string unwritten_table_text(const shard_reader& from, const std::string& signal);
+
+/// Whether a definition announces the table, or names it in a step with its connection.
+bool may_write_table(const model::workflow& definition, const std::string& table);
+
+/// For a push: the tables that it waits for, and that no run has written and no workflow may write.
+/// @param is_pushed_with_it whether another part of the same request may write a table
+std::vector<std::string>
+unwritten_table_warnings(const shard_reader& from, const model::workflow& definition,
+                         const std::function<bool(const std::string&)>& is_pushed_with_it = {});
+
+} // namespace tutti::engine::views

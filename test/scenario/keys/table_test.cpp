@@ -1,0 +1,167 @@
+/// Tables as signals, their checks by partition, and withdrawals.
+
+#include "runtime/engine/views/catalog/catalog.hpp"
+#include "runtime/engine/views/catalog/unwritten_tables.hpp"
+#include "test/scenario/keys/keyed_world.hpp"
+#include "test/scenario/support/partition_world.hpp"
+
+#include <random>
+
+namespace tutti::scenario {
+
+namespace {
+
+class table_world : public keyed_world {
+public:
+  static constexpr auto table = "table:dwh/orders";
+
+  table_world() { push("start_on: {landed: {day: $day}}\n" + one_job()); }
+
+  static std::string report(const std::string& check = {}) {
+    return R"({"artifacts": {"tutti_data": {"namespace": "db", "checks": [{)" + check
+           + R"(}], "writes": [{"name": "orders", "table": "dwh/main.orders"}]}}})";
+  }
+
+  void load(int day, const std::string& check = {}) {
+    send_day("landed", day);
+    pass(1);
+    done("a", instances(), report(check));
+    pass(1);
+  }
+
+  void push_mart(const std::string& input = "table:dwh/public.Orders") {
+    push(fmt::format("start_on: {{'{}': {{day: $day}}}}\n", input)
+           + one_noop("announce: {mart: {day: $day}}"),
+         {.workflow = "mart"});
+  }
+
+  bool withdraw(int day, const std::string& name = table) {
+    pass(1);
+    return ask(engine::signal_entity(name),
+               engine::withdraw_partition{.params = {{"day", {fmt::format("2023-01-{:02}", day)}}},
+                                          .request_id = make_uuid()})
+      .has_value();
+  }
+
+  /// `present`, `present failed` with the worst check, or `withdrawn`.
+  std::string partition(int day, const std::string& name = table) const {
+    const auto date = std::to_string(20'230'100 + day);
+    const auto row
+      = list_partitions(*this, {.signal = name, .range = {date, date}}).at(0).as_object();
+    if (row.contains("withdrawn"))
+      return "withdrawn";
+    return string_at(row, "state")
+           + (row.contains("checks") ? " " + string_at(row.at("checks").at(0), "status") : "");
+  }
+
+  std::string health() const {
+    return string_at(
+      engine::views::survey::data_catalog_entry(reader(), "dataset:db/orders", now).value(),
+      "status");
+  }
+};
+
+constexpr auto failed_check = R"("status": "failed")";
+constexpr auto passed_check = R"("status": "passed")";
+
+} // namespace
+
+TEST_CASE("partitions, checks and readers of a table equal a model after loads and withdrawals") {
+  table_world w;
+  w.push_mart();
+  std::map<int, std::string> states;
+  std::mt19937 random{89}; // NOLINT(cert-msc51-cpp,cert-msc32-c,bugprone-random-generator-seed)
+  auto loads = 0;
+  for (auto turn = 0; turn < 30; ++turn) {
+    const auto day = turn < 4 ? turn + 1 : static_cast<int>(random() % 4) + 1;
+    if (const auto action = random() % (turn < 4 ? 2 : 3); action == 2) {
+      CHECK(w.withdraw(day) == (std::exchange(states[day], "withdrawn") != "withdrawn"));
+    } else {
+      w.load(day, action == 0 ? failed_check : passed_check);
+      states[day] = action == 0 ? "present failed" : "present passed";
+      ++loads;
+    }
+    auto has_failure = false;
+    for (const auto& [other, state] : states) {
+      CHECK(w.partition(other) == state);
+      CHECK(w.partition(other, "mart") == (state == "withdrawn" ? "stale" : "present"));
+      has_failure = has_failure || state == "present failed";
+    }
+    CHECK(w.health() == (has_failure ? "check_failed" : "ok"));
+    CHECK(w.instances("mart") == loads);
+  }
+}
+
+TEST_CASE("a check of the whole table is replaced by the run of any day") {
+  table_world w;
+  w.load(1, R"("status": "failed", "whole": true)");
+  CHECK(w.health() == "check_failed");
+  w.load(2, R"("status": "passed", "whole": true)");
+  CHECK(w.health() == "ok");
+}
+
+TEST_CASE("check results expire like events") {
+  table_world w;
+  w.load(1, failed_check);
+  w.pass(std::int64_t{401} * 86'400);
+  CHECK(w.health() == "check_failed");
+  w.load(2, passed_check);
+  CHECK(w.health() == "ok");
+}
+
+TEST_CASE("a withdrawn event satisfies no wait, and can be sent again") {
+  table_world w;
+  w.push(one_noop("wait_for: {prices: {day: 20230101}}"));
+  REQUIRE(w.announce("prices", R"({"day": 20230102})") == 1);
+  REQUIRE(w.announce("prices", R"({"day": 20230101})") == 2);
+  REQUIRE(w.withdraw(1, "prices"));
+  CHECK(w.signal("prices").at("seq_id") == 1);
+  w.start();
+  CHECK(w.run() == "IN_PROGRESS");
+  CHECK(w.announce("prices", R"({"day": 20230101})") == 4);
+  CHECK(w.run() == "SUCCEEDED");
+}
+
+TEST_CASE("the partition of a write has the keys of its run, also in a loop, but no path") {
+  table_world w;
+  w.push(R"(start_on: {landed: {day: $day, region: $region, path: $file}}
+jobs: [{foreach: {id: each, loop_params: {n: [1]}, jobs: [{job: {id: a, type: shell, script: x}}]}}])");
+  w.announce("landed", R"({"day": 20230101, "region": "eu", "path": "/in/a"})");
+  w.pass(1);
+  w.done("a", w.iteration("each", 1), table_world::report());
+  CHECK(w.signal(table_world::table).at("params")
+        == boost::json::parse(R"({"day": 20230101, "region": "eu"})"));
+}
+
+TEST_CASE("a backfilled write has the date of its run, unless the step announces another") {
+  table_world w;
+  w.push(one_job());
+  w.backfill(5, 5);
+  w.done("a", 1, table_world::report());
+  CHECK(w.signal(table_world::table).at("params").at("day") == "2023-01-05");
+  w.push(one_job("announce: {'table:dwh/Orders': {month: '2023-01'}}"));
+  w.done("a", w.start(), table_world::report());
+  CHECK(w.signal(table_world::table).at("seq_id") == 2);
+  CHECK(w.signal(table_world::table).at("params").at("month") == "2023-01");
+}
+
+TEST_CASE("a workflow that writes its own input runs a bounded number of times") {
+  table_world w;
+  w.push("start_on: {'table:dwh/orders': {day: $day}}\n" + one_job(), {.workflow = "fix"});
+  w.load(1);
+  w.done("a", {1, 0, "fix"}, table_world::report());
+  w.pass(60);
+  CHECK(w.instances("fix") == 1);
+}
+
+TEST_CASE("a table that nobody writes is named with the nearest one") {
+  table_world w;
+  w.load(1);
+  for (const auto* name : {"table:dwh/ordres", "table:dw/raw.orders", "orders"}) {
+    w.push_mart(name);
+    CHECK_MESSAGE(w.explains("mart", "[table:dwh/orders]"), name);
+  }
+  CHECK(engine::views::unwritten_table_text(w.reader(), table_world::table).empty());
+}
+
+} // namespace tutti::scenario
