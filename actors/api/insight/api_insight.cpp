@@ -152,7 +152,9 @@ void add_insight_routes(route_table& to, const deps_ptr& deps) {
           [deps](request asked, responder answer) { open_progress(deps, asked, answer); },
           body_kind::any, false, "text/event-stream"});
   add_read(to, needs::view_workflow, workflow_path + "/why", [deps](param_reader& read) {
-    return views::why_workflow(deps->rows, read.required_text("workflowId"));
+    auto rows = deps->rows;
+    rows.visible = visibility_for(read.asked().rights);
+    return views::why_workflow(rows, read.required_text("workflowId"));
   });
   add_read(to, needs::view_workflow.also_for_steps(), run + "/why",
            [deps](param_reader& read) { return why(*deps, read); });
