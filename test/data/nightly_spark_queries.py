@@ -24,11 +24,21 @@ def test_a_query_binds_params_and_returns_typed_outputs(spark, tmp_path):
     assert (tmp_path / f"attachments/{application['id']}.url").read_text() == f"{spark.ui_url}/app/?appId={application['id']}"
 
 
-def test_a_check_before_the_last_statement_runs(tmp_path):
+def run_locally(query, tmp_path):
     if not SPARK_SUBMIT.exists():
         pytest.skip("Spark is not installed; run tools/dev/setup --tests")
     connection = {"name": "local", "kind": "spark", "url": f"spark://{free_address()}",
                   "options": {"master": "local[1]", "spark_submit": str(SPARK_SUBMIT), "conf": {"spark.ui.enabled": False}}}
-    query = "select 1 as a, 2 as a; select assert_true(count(*) = 0) from range(5); select 1 as done"
-    outcome = Host(tmp_path, ENTRY, {"spark": {"connection": "local", "query": query}}, {"TUTTI_CONNECTION": connection}, ENV).start().wait(600)
+    return Host(tmp_path, ENTRY, {"spark": {"connection": "local", "query": query}}, {"TUTTI_CONNECTION": connection}, ENV).start().wait(600)
+
+
+def test_a_query_reports_its_tables(tmp_path):
+    outcome = run_locally("""create table Raw using parquet as select 1 as n; create database sales; use sales;
+                             create temporary view v as select * from default.raw; create table t using parquet as select * from v""", tmp_path)
+    assert [(table["name"], table["table"], table["inputs"]) for table in outcome.data["writes"]] == [
+        ("spark_catalog.default.raw", "local/default.raw", []), ("spark_catalog.sales.t", "local/sales.t", [0])], outcome.log
+
+
+def test_a_check_before_the_last_statement_runs(tmp_path):
+    outcome = run_locally("select 1 as a, 2 as a; select assert_true(count(*) = 0) from range(5); select 1 as done", tmp_path)
     assert (outcome.message.startswith("statement 2: "), "is not true" in outcome.message, outcome.retryable) == (True, True, False), outcome.log

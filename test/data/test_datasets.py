@@ -44,6 +44,8 @@ CASES = [
     ("insert overwrite table t select * from a; insert u select truncate(x, 1) from b; insert or replace into v values (1)", "a|b", "t|u|v"),
     ("update x set n = 1 from t as x join a on x.k = a.k; update or ignore u set n = 1", "t|a", "t|u"),
     ("create trigger g after insert on a begin insert into t select 1; end", "", ""),
+    ("create table n as select * from a; alter table t swap with n; drop table n", "a", "t"),
+    ("create table n as select * from a; exchange tables n and t; drop table n; alter table u replace partition 1 from b", "a|b", "t|u"),
     ("create table temp as select * from a", "a", "temp"),
 ]
 

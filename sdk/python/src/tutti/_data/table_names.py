@@ -20,7 +20,7 @@ _SUBQUERY_STARTS = frozenset({"select", "with", "values", "from", "pivot", "unpi
 # In other databases, WITH can be recursive without the keyword.
 _EXPLICIT_RECURSION = frozenset({"postgresql", "duckdb", "mysql", "spark"})
 _DATA_KEYWORDS = frozenset({"select", "with", "from", "insert", "replace", "update", "delete", "merge", "create", "truncate"})
-_OTHER_KEYWORDS = frozenset({"drop", "alter", "rename", "refresh", "load", "copy"})
+_OTHER_KEYWORDS = frozenset({"drop", "alter", "rename", "exchange", "refresh", "load", "copy"})
 _BLOCK_KEYWORDS = frozenset({"begin", "declare", "if"})
 _ROUTINES = frozenset({"procedure", "proc", "function", "trigger", "rule", "policy", "event", "task", "macro", "package", "publication", "stream"})
 # Between a verb and its table.
@@ -73,8 +73,8 @@ def effect_of(statement: Statement, resolve: Callable[[str], object], dialect: D
     reader = _Reader(statement, resolve, dialect, keeps_case=keeps_case)
     if keyword == "drop":
         return Effect(drops=reader.names_after("table", "view", ",") if not {"table", "view"}.isdisjoint(words[1:3]) else ())
-    if keyword in ("alter", "rename"):
-        return Effect(renames=reader.renames())
+    if keyword in ("alter", "rename", "exchange"):
+        return _alteration(reader, set(itertools.pairwise(words)))
     if keyword in ("refresh", "load"):
         return Effect(writes=reader.names_after("view" if keyword == "refresh" else "into")[:1])
     outer = reader.outer_words()
@@ -86,6 +86,15 @@ def effect_of(statement: Statement, resolve: Callable[[str], object], dialect: D
     return Effect(reader.reads, reader.targets(), is_temporary=is_temporary,
                   creates=is_temporary or (keyword == "create" and "exists" not in words[:7]),
                   changes_rows=keyword != "create" or bool(reader.reads) or not {"as", "select", "clone", "location"}.isdisjoint(outer))
+
+
+def _alteration(reader: _Reader, pairs: set[tuple[str, str]]) -> Effect:
+    if pairs & {("swap", "with"), ("exchange", "tables")} and len(names := reader.names_after("table", "with", "tables", "and")) == 2:
+        spare = ("\0",)
+        return Effect(renames=[(names[0], spare), (names[1], names[0]), (spare, names[1])])
+    if pairs & {(verb, "partition") for verb in ("attach", "replace", "exchange")}:
+        return Effect(reader.reads, reader.names_after("table")[:1])
+    return Effect(renames=reader.renames())
 
 
 def names_in(statement: Statement, resolve: Callable[[str], object]) -> list[Name]:

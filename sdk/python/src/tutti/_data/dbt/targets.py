@@ -13,7 +13,7 @@ Json = dict[str, Any]
 
 # dbt has no settings for these, but libpq reads them from variables.
 _LIBPQ_VARIABLES = {name: "PG" + name.replace("_", "").upper() for name in (
-    "options", "hostaddr", "passfile", "service", "channel_binding", "require_auth", "target_session_attrs", "load_balance_hosts", "client_encoding",
+    "options", "hostaddr", "passfile", "channel_binding", "require_auth", "target_session_attrs", "load_balance_hosts", "client_encoding",
     "sslcrl", "sslcrldir", "sslsni", "sslcertmode", "sslnegotiation", "ssl_min_protocol_version", "ssl_max_protocol_version", "gssencmode",
     "krbsrvname", "requirepeer")}
 _TRUTH = {**dict.fromkeys(("true", "yes", "on", "1"), True), **dict.fromkeys(("false", "no", "off", "0"), False)}
@@ -97,8 +97,8 @@ def _redshift(settings: _Settings) -> Json:
 
 def _snowflake(settings: _Settings) -> Json:
     return {"type": "snowflake", "schema": "public", **settings.require("account", "database"),
-            **settings.take("user", "password", "warehouse", "role", "authenticator", "token", "private_key", "private_key_passphrase", "host",
-                            "protocol", private_key_path="private_key_file"),
+            **settings.take("user", "password", "warehouse", "role", "authenticator", "token", "private_key", "host", "protocol",
+                            private_key_passphrase="private_key_password", private_key_path="private_key_file"),
             **settings.take(private_key_passphrase="private_key_file_pwd"), **settings.take("port", convert=int),
             **settings.take("client_session_keep_alive", convert=_boolean)}
 
