@@ -36,15 +36,26 @@ struct cell {
   auto operator<=>(const cell&) const = default;
 };
 
+/// How a key reads an input.
+enum class mapping : std::uint8_t {
+  own_period,
+  three_days, ///< a week reads all its days
+  three_days_with_gaps,
+  week_so_far, ///< with gaps
+  whole,
+};
+
 /// A signal, with the workflow of the same name unless it has no inputs.
 struct dataset {
   std::string name{};
   grain unit = grain::day;
   std::vector<std::size_t> inputs{};
-  bool waits = false; ///< it uses `wait_for`, and is started manually
+  std::map<std::size_t, mapping> mappings{}; ///< by input
+  bool waits = false;                        ///< it uses `wait_for`, and is started manually
   std::string strategy{};
   int version = 0;
   std::map<cell, std::uint64_t> values{};
+  std::set<cell> withdrawn{};
 };
 
 std::vector<cell> cells_of(grain unit) {
@@ -81,7 +92,18 @@ std::string key_params(grain unit) {
                               : "{day: $day, region: $region}";
 }
 
-std::string input_params(grain input, grain consumer) {
+std::string input_params(grain input, grain consumer, mapping how) {
+  if (how == mapping::whole)
+    return "{}";
+  if (how != mapping::own_period) {
+    const auto is_so_far = how == mapping::week_so_far;
+    const auto* week = is_so_far ? "within: $week, so_far: true" : "within: $week";
+    const auto* days = is_so_far ? "from: week, to: $day" : "from: $day-2, to: $day";
+    return fmt::format("{{day: {{{}, {}}}{}}}", consumer == grain::week ? week : days,
+                       how == mapping::three_days ? "since: 2026-03-23" : "gaps: true",
+                       input == grain::day_and_region && consumer == input ? ", region: $region"
+                                                                           : "");
+  }
   if (input == grain::hour)
     return "{hour: {within: $day}}";
   if (consumer == grain::week)
@@ -89,21 +111,45 @@ std::string input_params(grain input, grain consumer) {
   return key_params(input == grain::day ? input : consumer);
 }
 
+bool shares_region(const cell& a, const cell& b) {
+  return a.region.empty() || b.region.empty() || a.region == b.region;
+}
+
 /// The cells of an input that one cell of its consumer reads.
-std::vector<cell> cells_read(grain input, grain consumer, const cell& at) {
+std::vector<cell> cells_read(grain input, grain consumer, mapping how, const cell& at) {
   auto all = cells_of(input);
-  std::erase_if(all, [&](const cell& other) {
-    return (consumer != grain::week && other.day != at.day)
-           || (!at.region.empty() && !other.region.empty() && other.region != at.region);
-  });
+  const auto first = how == mapping::week_so_far ? monday
+                                                 : at.day - (how == mapping::own_period ? 0 : 2);
+  if (how != mapping::whole)
+    std::erase_if(all, [&](const cell& other) {
+      return (consumer != grain::week && (other.day < first || other.day > at.day))
+             || !shares_region(at, other);
+    });
   return all;
+}
+
+/// Whether the cells that exist of an input let a cell of its consumer run.
+bool is_input_ready(grain input, grain consumer, mapping how, const cell& at,
+                    const std::function<bool(const cell&)>& exists) {
+  const auto read = cells_read(input, consumer, how, at);
+  if (how == mapping::whole)
+    return std::ranges::any_of(read, exists);
+  if (how <= mapping::three_days)
+    return !read.empty() && std::ranges::all_of(read, exists);
+  const auto last = read.back().day;
+  return (how == mapping::week_so_far && consumer == grain::week)
+         || std::ranges::all_of(read,
+                                [&](const cell& one) { return one.day < last || exists(one); })
+         || std::ranges::any_of(cells_of(input), [&](const cell& one) {
+              return one.day > last && shares_region(at, one) && exists(one);
+            });
 }
 
 struct running_job {
   entity_id step;
   std::size_t dataset = 0;
   cell at{};
-  std::optional<std::uint64_t> digest{};
+  std::uint64_t digest = 0;
 };
 
 struct model_counts {
@@ -113,6 +159,7 @@ struct model_counts {
   int failed = 0;
   int rerun = 0;
   int refreshed = 0;
+  int right_with_gaps = 0;
 };
 
 class partition_model : public world {
@@ -135,6 +182,10 @@ public:
     repair(counts);
     compare(counts, true);
     correct_inputs(counts);
+    for (std::size_t index = 1; index < 3; ++index)
+      withdraw_input(index, any_written(index));
+    come_to_rest();
+    compare(counts, false);
   }
 
 protected:
@@ -156,13 +207,11 @@ protected:
     for (const auto& other : running_)
       CHECK_MESSAGE((output.waits || other.dataset != index || other.at != at),
                     "two runs of a key overlap: " << to_string(by));
-    const auto digest = digest_of(output, at, [&](std::size_t input, const cell& read) {
-      const auto& values = datasets_[input].values;
-      return values.contains(read) ? std::optional{values.at(read)} : std::nullopt;
-    });
-    CHECK_MESSAGE(digest, "a run has started without all its inputs: " << to_string(by));
+    CHECK_MESSAGE(is_ready(datasets_, output, at),
+                  "a run has started before its inputs: " << to_string(by));
     ++launches_[{index, at}];
-    running_.push_back({.step = by, .dataset = index, .at = at, .digest = digest});
+    running_.push_back(
+      {.step = by, .dataset = index, .at = at, .digest = digest_of(datasets_, output, at)});
   }
 
 private:
@@ -170,33 +219,42 @@ private:
 
   // -- the reference ------------------------------------------------------------------------------
 
-  template <class Read>
-  // NOLINTNEXTLINE(misc-no-recursion): the graph has no cycle
-  std::optional<std::uint64_t> digest_of(const dataset& output, const cell& at,
-                                         const Read& read) const {
+  using graph = std::vector<dataset>;
+
+  static std::uint64_t digest_of(const graph& all, const dataset& output, const cell& at) {
     auto digest = stable_hash(output.name);
-    for (const auto input : output.inputs) {
-      const auto cells = cells_read(datasets_[input].unit, output.unit, at);
-      if (cells.empty())
-        return std::nullopt;
-      for (const auto& one : cells) {
-        const auto value = read(input, one);
-        if (!value)
-          return std::nullopt;
-        digest = stable_hash(std::to_string(*value), digest);
-      }
-    }
+    for (const auto& [input, how] : output.mappings)
+      for (const auto& one : cells_read(all[input].unit, output.unit, how, at))
+        if (all[input].values.contains(one))
+          digest = stable_hash(std::to_string(all[input].values.at(one)), digest);
     return digest;
   }
 
-  // NOLINTNEXTLINE(misc-no-recursion): the graph has no cycle
-  std::optional<std::uint64_t> recompute(std::size_t index, const cell& at) const {
-    const auto& output = datasets_[index];
-    if (output.inputs.empty())
-      return output.values.contains(at) ? std::optional{output.values.at(at)} : std::nullopt;
-    const std::function<std::optional<std::uint64_t>(std::size_t, const cell&)> read
-      = [this](std::size_t input, const cell& one) { return recompute(input, one); };
-    return digest_of(output, at, read);
+  /// A withdrawn cell counts, because the start may have been queued before its withdrawal.
+  static bool is_ready(const graph& all, const dataset& output, const cell& at) {
+    auto has_data = false;
+    for (const auto& [index, how] : output.mappings) {
+      const auto& input = all[index];
+      const auto exists = [&](const cell& one) {
+        return input.values.contains(one) || input.withdrawn.contains(one);
+      };
+      if (!is_input_ready(input.unit, output.unit, how, at, exists))
+        return false;
+      if (how != mapping::whole && (at.region.empty() || input.unit == output.unit))
+        has_data = has_data
+                   || std::ranges::any_of(cells_read(input.unit, output.unit, how, at), exists);
+    }
+    return has_data;
+  }
+
+  /// Computes each cell that exists again, and with `adds_ready` each that could.
+  graph recompute(bool adds_ready) const {
+    auto all = datasets_;
+    for (auto& output : all)
+      for (const auto& at : output.inputs.empty() ? std::vector<cell>{} : cells_of(output.unit))
+        if (output.values.contains(at) || (adds_ready && is_ready(all, output, at)))
+          output.values[at] = digest_of(all, output, at);
+    return all;
   }
 
   // -- the graph ----------------------------------------------------------------------------------
@@ -222,6 +280,8 @@ private:
                       });
       next.strategy = below(2) == 0 || next.waits ? "parallel\nworkflow_concurrency: 8"
                                                   : "sequential";
+      for (const auto input : next.inputs)
+        next.mappings[input] = choose_mapping(next, input);
       add(std::move(next));
     }
     for (std::size_t index = 0; index < datasets_.size(); ++index)
@@ -229,6 +289,15 @@ private:
         if (datasets_[index].inputs.empty()
             && below(datasets_[index].unit == grain::hour ? 40 : 6) != 0)
           write_input(index, at);
+  }
+
+  mapping choose_mapping(const dataset& output, std::size_t input) {
+    const auto unit = datasets_[input].unit;
+    if (input != output.inputs.front() && below(4) == 0)
+      return mapping::whole;
+    if (output.waits || unit == grain::hour || unit == grain::week || below(3) == 0)
+      return mapping::own_period;
+    return static_cast<mapping>(below(4));
   }
 
   static bool can_read(grain consumer, grain input) {
@@ -255,7 +324,7 @@ private:
   void push_version(dataset& output) {
     std::vector<std::string> inputs;
     for (const auto input : output.inputs) {
-      auto params = input_params(datasets_[input].unit, output.unit);
+      auto params = input_params(datasets_[input].unit, output.unit, output.mappings.at(input));
       if (output.version % 4 >= 2 && !output.waits)
         params.insert(1, "ok: 1, ");
       inputs.push_back(datasets_[input].name + ": " + params);
@@ -277,6 +346,7 @@ private:
     auto& input = datasets_[index];
     if (is_changed || !input.values.contains(at))
       input.values[at] = random_();
+    input.withdrawn.erase(at);
     boost::json::object params{{"ok", 1}};
     if (input.unit == grain::hour)
       params["hour"] = below(2) == 0 ? value_of(input.unit, at) : utc_hour_of(at);
@@ -287,6 +357,22 @@ private:
     if (!at.region.empty())
       params["region"] = at.region;
     send_event(*this, input.name, boost::json::serialize(params));
+  }
+
+  cell any_written(std::size_t index) {
+    const auto& values = datasets_[index].values;
+    return std::next(values.begin(), static_cast<std::ptrdiff_t>(below(values.size())))->first;
+  }
+
+  void withdraw_input(std::size_t index, const cell& at) {
+    auto& input = datasets_[index];
+    if (input.unit == grain::hour || input.values.erase(at) == 0)
+      return;
+    input.withdrawn.insert(at);
+    model::signal_values params{{"day", {value_of(input.unit, at)}}};
+    if (!at.region.empty())
+      params.set("region", {at.region});
+    withdraw_events(*this, input.name, std::move(params));
   }
 
   void start_manually(const dataset& output, const cell& at) {
@@ -303,8 +389,8 @@ private:
     const auto ended = std::move(*position);
     running_.erase(position);
     engine_world::pass(1);
-    if (succeeds && ended.digest)
-      datasets_[ended.dataset].values[ended.at] = *ended.digest;
+    if (succeeds)
+      datasets_[ended.dataset].values[ended.at] = ended.digest;
     job(ended.step, job_update::phase_type::started);
     job(ended.step, job_update::phase_type::ended, succeeds ? 0 : 1);
     engine_world::pass(1);
@@ -315,8 +401,10 @@ private:
     const auto cells = cells_of(datasets_[index].unit);
     auto& output = datasets_[3 + below(datasets_.size() - 3)];
     const auto workflow = workflow_entity(output.name);
-    const auto choice = below(20);
-    if (choice < 7)
+    const auto choice = below(22);
+    if (choice >= 20)
+      withdraw_input(index, cells[below(cells.size())]);
+    else if (choice < 7)
       write_input(index, cells[below(cells.size())], choice != 0);
     else if (choice < 14)
       for (auto count = 1 + below(4); count > 0 && !running_.empty(); --count)
@@ -352,10 +440,12 @@ private:
     pass(below(2) == 0 ? 10 : 7200);
   }
 
+  /// Some that have never arrived stay absent.
   void send_remaining_inputs() {
     for (std::size_t index = 0; index < datasets_.size(); ++index)
       for (const auto& at : cells_of(datasets_[index].unit))
-        if (datasets_[index].inputs.empty() && !datasets_[index].values.contains(at))
+        if (datasets_[index].inputs.empty() && !datasets_[index].values.contains(at)
+            && (datasets_[index].withdrawn.contains(at) || below(3) != 0))
           write_input(index, at);
   }
 
@@ -378,9 +468,10 @@ private:
     for (auto& output : datasets_)
       if (!output.inputs.empty())
         push_version(output);
+    const auto expected = recompute(true);
     for (std::size_t index = 0; index < datasets_.size(); ++index)
       for (const auto& at : cells_of(grain::day))
-        if (datasets_[index].waits && recompute(index, at))
+        if (datasets_[index].waits && expected[index].values.contains(at))
           start_manually(datasets_[index], at);
     finish_all_jobs();
     for (std::size_t index = 0; index < 3; ++index) {
@@ -404,16 +495,16 @@ private:
   void correct_inputs(model_counts& counts) {
     for (std::size_t input = 0; input < 3; ++input) {
       const auto before = datasets_;
-      const auto cells = cells_of(datasets_[input].unit);
       launches_.clear();
-      write_input(input, cells[below(cells.size())]);
+      write_input(input, any_written(input));
       finish_all_jobs();
+      const auto after = recompute(false);
       for (std::size_t index = 3; index < datasets_.size(); ++index)
         for (const auto& [at, value] : before[index].values) {
           if (!refreshes_itself(index))
             break;
           INFO(datasets_[index].name << " " << value_of(datasets_[index].unit, at));
-          const auto expected = recompute(index, at);
+          const auto expected = after[index].values.at(at);
           const auto launches = launches_[{index, at}];
           CHECK(expected == datasets_[index].values.at(at));
           CHECK(launches == (expected == value ? 0 : 1));
@@ -434,6 +525,7 @@ private:
   // -- the comparison -----------------------------------------------------------------------------
 
   void compare(model_counts& counts, bool is_repaired) const {
+    const auto all = recompute(is_repaired);
     for (std::size_t index = 3; index < datasets_.size(); ++index) {
       const auto& output = datasets_[index];
       for (const auto& at : cells_of(output.unit)) {
@@ -446,14 +538,16 @@ private:
         INFO(output.name << " " << at.region << " " << boost::json::serialize(listed));
         REQUIRE(listed.size() == 1);
         const auto state = string_at(listed[0], "state");
-        const auto expected = recompute(index, at);
+        const auto& expected = all[index].values;
         CHECK((state == "missing") == !output.values.contains(at));
         CHECK(state != "running");
         if (state == "present")
-          CHECK((output.values.contains(at) && expected == output.values.at(at)));
-        if (is_repaired && expected)
+          CHECK((output.values.contains(at) && expected.at(at) == output.values.at(at)));
+        if (is_repaired && expected.contains(at))
           CHECK(state == "present");
         ++(state == "present" ? counts.right : state == "stale" ? counts.stale : counts.missing);
+        counts.right_with_gaps += static_cast<int>(
+          state == "present" && listed[0].as_object().contains("partial_input"));
         counts.failed += listed[0].as_object().contains("failed_run") ? 1 : 0;
       }
     }
@@ -474,6 +568,7 @@ TEST_CASE("at rest, each partition equals a recomputation, or is shown as missin
     return;
   // The cases must reach each state.
   CHECK(counts.right > 0);
+  CHECK(counts.right_with_gaps > 0);
   CHECK(counts.stale > 0);
   CHECK(counts.missing > 0);
   CHECK(counts.failed > 0);

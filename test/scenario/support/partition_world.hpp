@@ -32,6 +32,14 @@ inline void send_event(world& w, const std::string& signal, const std::string& p
   w.engine_world::pass(1);
 }
 
+inline void withdraw_events(world& w, const std::string& signal, model::signal_values params) {
+  w.engine_world::pass(1);
+  REQUIRE(
+    w.ask(engine::signal_entity(signal),
+          engine::withdraw_partition{.params = std::move(params), .request_id = w.make_uuid()}));
+  w.engine_world::pass(1);
+}
+
 inline std::string string_at(const boost::json::value& object, std::string_view name) {
   return std::string{object.at(name).as_string()};
 }

@@ -62,9 +62,8 @@ private:
       const auto is_due = newest != 0 && *std::max_element(own, newest_of_day_.end()) != 0;
       const engine::work_key key{.time = window_first_day_ms + day * 86'400'000};
       const auto read = engine::read_key_record(reader().of(engine::workflow_entity("windows")),
-                                                  "windows", key.id())
-                            ;
- const auto record = read ? *read : std::nullopt;
+                                                "windows", key.id());
+      const auto record = read ? *read : std::nullopt;
       if (is_due != (record && record->success))
         return key.text() + (is_due ? " has not read its window" : " has run before its window");
       for (const auto& input : record ? record->inputs.all : std::vector<engine::run_input>{})
