@@ -127,6 +127,19 @@ def test_start_on_sets_the_arguments_and_a_backfill_sets_the_date(node):
     assert node.submit(joined, run_time=dt.datetime(2024, 2, 1, tzinfo=dt.timezone.utc)).result(PATIENCE) == (dt.date(2024, 2, 1), 0)
 
 
+def test_a_window_sets_the_arguments_of_its_bounds(node):
+    @tutti.workflow(start_on={"py/days": {"day": {"from": "$day-6", "to": "$day", "gaps": True, "bounds": ["$first", "$last"]}}, "py/shops": "all"})
+    def windowed(day: dt.date, first: dt.date, last: dt.date) -> list[dt.date]:
+        return [day, first, last]
+
+    node.push(windowed)
+    node.signal("py/shops")
+    node.signal("py/days", day=dt.date(2024, 3, 1))
+    eventually(lambda: node.get("/workflows/windowed/instances?first=1")["elements"])
+    assert node.get_run(windowed).result(PATIENCE) == [dt.date(2024, 3, 1), dt.date(2024, 2, 24), dt.date(2024, 3, 1)]
+    assert node.submit(windowed, day=dt.date(2024, 5, 7)).result(PATIENCE)[1] == dt.date(2024, 5, 1)
+
+
 def test_a_step_and_a_worker_read_the_events_of_their_run(node):
     def files() -> list[str]:
         return [name for event in tutti.events("py/listed") + tutti.events("py/other") for name in event.payload["files"]]

@@ -36,10 +36,10 @@ export const needsRun = (states = '') => /[fms]/.test(states);
 export const rowLabel = (grid: Grid, row: number) =>
   Object.values(grid.rows[row] ?? {}).join(' / ');
 
-/** The hours of a day form a band, the days of a month, and the weeks or months of a year. */
+/** The hours of a day form a band, the days of a month, and the longer periods of a year. */
 function positionOf({ value, date = value }: Column) {
   const hour = /^(\d{4}-\d\d-\d\d)[T -](\d\d)/.exec(value);
-  const [, band = '', text = value] = hour ?? /^(\d{4}(?:-\d\d)?)-W?(\d\d)$/.exec(date) ?? [];
+  const [, band = '', text = value] = hour ?? /^(\d{4}(?:-\d\d)?)-[WQ]?(\d\d?)$/.exec(date) ?? [];
   return { band, text, slot: band ? Number(text) - (hour ? 0 : 1) : 0 };
 }
 

@@ -20,6 +20,7 @@ import { Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
 import { BusinessDays } from './BusinessDays';
 import { useSource } from './history';
+import { inputText } from './inputText';
 
 /** The edits need a YAML library, which is not in the initial bundle. */
 const loadEdits = () => import('./scheduleEdits');
@@ -43,8 +44,8 @@ export function NextStarts({ version, latest }: Props) {
       ? 'The schedule is removed'
       : 'Nothing has changed';
   const signals = [
-    ...new Set(
-      workflow.signal_triggers?.flatMap(({ definitions = {} }) => Object.keys(definitions)),
+    ...new Map(
+      workflow.signal_triggers?.flatMap(({ definitions = {} }) => Object.entries(definitions)),
     ),
   ];
   return (
@@ -54,12 +55,13 @@ export function NextStarts({ version, latest }: Props) {
         {triggers.length + signals.length === 0 && (
           <p className="dim">This workflow has no schedule or signal trigger.</p>
         )}
-        {signals.map((name) => (
-          <p key={name} className="soft cut">
+        {signals.map(([name, entry]) => (
+          <p key={name} className="soft cut" title={inputText(entry)}>
             On signal{' '}
             <a className="mono" href={signalHref(name)}>
               {name}
             </a>
+            {inputText(entry) && ` (${inputText(entry)})`}
           </p>
         ))}
         {triggers.map((trigger, i) => (

@@ -133,7 +133,7 @@ def _argument_params(function: Callable[..., Any], schemas: Mapping[str, Schema]
 
 
 def _add_start_on(workflow: dict[str, Any], option: Any, schemas: Mapping[str, Schema]) -> None:
-    workflow["start_on"] = start_on_triggers(option)
+    workflow["start_on"] = start_on_triggers(option, schemas)
     for name in sorted(key_arguments(workflow["start_on"])):
         if name not in schemas:
             raise ValueError(f"start_on sets ${name}, but the workflow has no such argument")

@@ -11,7 +11,7 @@ from tutti._http.protocol import Api, Operation, api_path
 from tutti.client._workflows import request_uuid
 
 Bound = dt.date | int | str | None
-Dimension = Literal["hourly", "daily", "weekly", "monthly"] | Sequence[int | str]
+Dimension = Literal["hourly", "daily", "weekly", "monthly", "quarterly"] | Sequence[int | str]
 PartitionValue = dt.date | int | str
 PartitionRanges = Sequence[PartitionValue | tuple[PartitionValue, PartitionValue]]
 PartitionParams = Mapping[str, int | str | Sequence[int | str]]

@@ -85,12 +85,17 @@ public final class Workflow extends Scope {
 
   /**
    * Adds a trigger that starts a run when each of these signals has an event for the same key. For each signal, a map gives its parameters: a
-   * {@link Param} of this workflow receives the value and joins the signals, and a string or an integer is a condition.
+   * {@link Param} of this workflow receives the value and joins the signals, and a string or an integer is a condition. A
+   * {@link Window} reads several partitions, and {@link Window#ALL} instead of the map reads the whole signal.
    */
   public Workflow startOn(Map<String, ? extends Map<String, ?>> signals) {
     var trigger = new JsonObject();
     // The order of Map.of changes between programs, and another order would be another trigger.
     new TreeMap<>(signals).forEach((signal, params) -> {
+      if (params == Window.ALL) {
+        trigger.addProperty(signal, "all");
+        return;
+      }
       JsonObject entry = Json.child(trigger, signal);
       new TreeMap<String, Object>(params).forEach((name, value) -> entry.add(name, Json.GSON.toJsonTree(triggerValue(value))));
     });
@@ -104,6 +109,9 @@ public final class Workflow extends Scope {
   private static Object triggerValue(Object value) {
     if (value instanceof Param<?> param) {
       return "$" + param.name;
+    }
+    if (value instanceof Window window) {
+      return window.settings;
     }
     return value instanceof String text ? text.replace("$", "$$") : value;
   }

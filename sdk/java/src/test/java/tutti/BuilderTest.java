@@ -242,6 +242,16 @@ class BuilderTest {
   }
 
   @Test
+  void serverAcceptsWindowsAndWholeInputs() {
+    var workflow = Workflow.named("windowed");
+    var week = Window.range(workflow.param("day", "20260101"), -6, 0).gaps().bounds(workflow.param("first", ""), workflow.param("last", ""));
+    workflow.startOn(Map.of("java/sales", Map.of("day", week), "java/shops", Window.ALL)).noop("build");
+    assertEquals("1", TestNode.CLIENT.push(workflow).version());
+    assertEquals("[{java/sales:{day:{bounds:[$first,$last],from:$day-6,gaps:true,to:$day}},java/shops:all}]",
+        workflow.definition().getAsJsonObject("workflow").get("start_on").toString().replace("\"", ""));
+  }
+
+  @Test
   void referencesThatEscapeTheirScopeAreRejected() {
     var workflow = Workflow.named("mistakes");
     var leaked = new ArrayList<Value<?>>();
