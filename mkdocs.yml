@@ -146,6 +146,7 @@ nav:
       - reference/params.md
       - reference/step-types.md
       - reference/sql-values.md
+      - reference/partitions.md
       - reference/json.md
       - reference/maestro-yaml.md
       - reference/api.md

@@ -1,3 +1,4 @@
+#include "runtime/engine/views/rows.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 #include "runtime/model/signals/start_on.hpp"
 #include "test/scenario/support/model_seeds.hpp"

@@ -1,0 +1,8 @@
+tutti: 2
+workflow:
+  id: sales.load
+  start_on: {sales.files: {day: $day, path: $file}}
+  jobs:
+    - job:
+        id: copy
+        copy: {from: {path: $file}, to: {connection: dwh, table: sales}, add_columns: {day: $RUN_DATE_ISO}, mode: replace, where: "day = :RUN_DATE_ISO"}

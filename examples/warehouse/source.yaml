@@ -1,0 +1,1 @@
+source: {signal: sales.files, from: beginning, files: {path: /srv/landing, pattern: "{day}.csv"}}
