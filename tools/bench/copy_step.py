@@ -49,6 +49,7 @@ def run_step(settings: dict[str, Any], connections: dict[str, Any]) -> tuple[flo
     """CPU seconds, and the peak resident memory in MB."""
     host = Host(pathlib.Path.cwd(), "tutti._data.copy.step:main", {"copy": settings}, connections).start()
     while not (ended := os.wait4(host.process.pid, os.WNOHANG))[0]:
+        host.confirm()
         time.sleep(0.05)
     if ended[1]:
         sys.exit(host.wait().log)

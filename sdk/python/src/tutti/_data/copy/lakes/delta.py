@@ -101,7 +101,7 @@ class Table(LakeTable):
 
     def notes_since(self, version: int) -> list[dict[str, Any]]:
         # The library's `history` omits commits without this information, and may include later ones.
-        notes = []
+        notes: list[dict[str, Any]] = []
         for number in reversed(range(version, self.version)):
             if (path := self._store.file(f"{self.location.path.rstrip('/')}/_delta_log/{number:020}.json").fetch()) is None:
                 break
