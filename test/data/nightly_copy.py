@@ -1,6 +1,8 @@
-"""The comparison of `test_copy_types.py`, with more generated values."""
+"""The comparisons of `test_copy_types.py` and `test_copy_lakes.py`, with more generated values."""
 
 import pytest
+from lake_clients import LAKES, lake_client
+from test_copy_lakes import check_loads
 from test_copy_types import PLACES, check_pair
 
 
@@ -9,3 +11,9 @@ from test_copy_types import PLACES, check_pair
 @pytest.mark.parametrize("source", PLACES)
 def test_values_survive(copy, request, tmp_path, source, target, seed):
     assert len(check_pair(copy, request, tmp_path, source, target, seed)) <= 10
+
+
+@pytest.mark.parametrize("seed", range(2, 11))
+@pytest.mark.parametrize("kind", LAKES)
+def test_loads_of_a_lake_table_have_the_result_of_sql(copy, tmp_path, kind, seed):
+    check_loads(copy, lake_client(kind, tmp_path), seed)

@@ -5,6 +5,7 @@ look for it in the version that they read. So at most one commits, even if an ea
 
 from __future__ import annotations
 
+import dataclasses
 import json
 import os
 import random
@@ -18,7 +19,7 @@ from tutti._data.copy.lakes.change import Change
 from tutti._data.copy.lakes.table import Conflict, LakeTable
 from tutti._data.copy.lakes.tables import open_table
 from tutti._data.copy.plan import Plan, type_text
-from tutti._data.copy.rows import Rows
+from tutti._data.copy.rows import Rows, spool
 from tutti._data.copy.settings import Location, Settings
 from tutti._data.copy.tally import Tally
 from tutti._data.errors import DataError
@@ -45,6 +46,8 @@ class _Load(NamedTuple):
 
 
 def write(rows: Rows, location: Location, settings: Settings, tally: Tally, move: Move | None = None) -> None:
+    if rows.location.format == "csv":  # The plan and the load both read it, and parsing costs more than this.
+        rows = dataclasses.replace(rows, batches=spool(rows.batches()))
     with open_table(location) as table:
         load = _earlier_load() or _Load(os.urandom(16).hex(), table.id, table.version)
         change = None
