@@ -76,6 +76,7 @@ nav:
           - guide/sql.md
           - guide/databases.md
           - guide/copy.md
+          - guide/lakes.md
           - guide/dbt.md
           - guide/spark.md
           - guide/partitions.md

@@ -179,6 +179,8 @@ CASES = {
     "guide/signals:sessions": Case("building the sessions of 20260101", signals={"db/clicks": {"day": 20260101}}),
     "guide/signals:orders_ready": Case(signals={"db/orders": {"day": "20260105"}}),
     "guide/sinks:catalog": Case(f"POST /lineage.example.com…{SECRET}"),
+    "guide/lakes:load": Case("raw.stock: id integer, day date", files={"/srv/in/stock.csv": "id\n1\n"}, before=write_iceberg_table),
+    "guide/lakes:mirror": Case(("copied 2 rows", '"cursor": "2026-01-15')),
     "guide/sources:orders.landed": Case('"day": …20260105…"key": "20260105/orders.csv"', files={"/srv/landing/20260105/orders.csv": "id\n"}),
     "guide/sources:load-orders": Case("2 /srv/landing/20260106/a b.csv", files={"/srv/landing/20260106/a b.csv": "id\n1\n"},
                                       signals={"orders.landed": {"day": 20260106, "path": "/srv/landing/20260106/a b.csv"}}),

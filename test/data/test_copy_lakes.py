@@ -8,6 +8,7 @@ import uuid
 import deltalake
 import duckdb
 import pyarrow as pa
+import pyarrow.parquet
 import pytest
 from database_clients import client_of
 from harness import PATIENCE, eventually
@@ -85,6 +86,24 @@ def test_columns_change_in_the_commit_of_the_rows(copy, lake, settings):
     assert lake.commit_count("t") == 4
 
 
+def test_a_load_can_add_the_columns_that_it_compares(copy, lake):
+    copy(copy.file("id\n1\n"), lake.place("t"), **APPEND)
+    for content, settings in (("id,day\n2,5\n", {"mode": "replace", "where": "day = 5"}), ("id,k\n1,7\n", MERGE | {"key": ["id", "k"]}),
+                              ("id,seen\n2,2026-01-01 10:00:00\n", MERGE)):
+        copy(copy.file(content), lake.place("t"), new_columns="add", **settings)
+    assert lake.rows("t") == ["1||7|", "1|||", "2|5||2026-01-01 10:00:00"]
+
+
+def test_null_and_empty_collections_stay_apart(copy, lake):
+    rows = pa.table({"id": [1, 2, 3], "l": [None, [], [{"a": 1}, None]], "ll": [[None, []], None, [[{"a": 2}]]],
+                     "m": pa.array([None, [], [("k", {"a": 3})]], pa.map_(pa.string(), pa.struct([("a", pa.int64())])))})
+    for part in (rows, rows[1:]):
+        pyarrow.parquet.write_table(part, "in.parquet")
+        copy({"path": "in.parquet"}, lake.place("t"), **MERGE)
+    copy(lake.place("t"), {"path": "out.parquet"})
+    assert pyarrow.parquet.read_table("out.parquet").sort_by("id").to_pylist() == rows.to_pylist()
+
+
 def test_widening_rounds_no_stored_value_and_is_bounded(copy, lake, monkeypatch):
     copy(copy.file("id,n\n1,9007199254740993\n"), lake.place("t"), **APPEND)
     copy(copy.file("id,n\n2,0.5\n"), lake.place("t"), evolve=True, **APPEND)
@@ -153,7 +172,9 @@ def test_conditions_and_partitions_are_checked(copy, lake):
 
 def test_iceberg_follows_the_changes_of_other_engines(copy, tmp_path):
     lake, keys = IcebergClient(tmp_path), [uuid.UUID(int=number) for number in range(3)]
-    lake.write("t", pa.table({"id": pa.array([key.bytes for key in keys[:2]], pa.uuid()), "old": [1, 2]}))
+    rows = pa.table({"id": pa.array([key.bytes for key in keys[:2]], pa.uuid()), "old": [1, 2]})
+    lake.catalog.create_namespace("sales")
+    lake.catalog.create_table("sales.t", rows.schema, properties={"format-version": "1"}).append(rows)
     lake.table("t").update_schema().rename_column("old", "n").commit()
     lake.table("t").update_spec().add_field("n", "bucket[4]", "bucket").commit()
     copy(copy.file(f"id,n\n{keys[1]},5\n{keys[2]},6\n"), lake.place("t"), **MERGE)
@@ -178,6 +199,7 @@ def test_delta_keeps_the_rules_of_a_table(copy, tmp_path):
     copy(copy.file("id,n\n1,1\n"), lake.place("t"), **APPEND)
     lake.table("t").alter.add_constraint({"positive": "n > 0"})
     copy(copy.file("id,n\n2,1.5\n"), lake.place("t"), evolve=True, **APPEND)
+    copy(copy.file("id,seen\n2,2026-01-01 10:00:00\n"), lake.place("t"), new_columns="add", **MERGE)
     for settings in (APPEND, MERGE):
         assert "cannot write" in copy.error(copy.file("id,n\n3,-1\n"), lake.place("t"), **settings)
     double = pa.field("b", pa.int64(), metadata={"delta.generationExpression": "id * 2"})

@@ -68,6 +68,7 @@ BENCHMARKS = {
     "copy": Benchmark(COPY, 30),
     "copy-long": Benchmark(f"{COPY} --rows 10000000", 200),
     "copy-wide": Benchmark(f"{COPY} --rows 600 --row-bytes 500000", 40),
+    "copy-lake": Benchmark("build/data/bin/python tools/bench/copy_lake.py", 90),
     "sql": script("sql.py --steps 60", 40),
     "schedules": script("midnight.py --lead 40", 90),
     "schedules-shell": script("midnight.py --lead 40 --step shell --restart", 100),

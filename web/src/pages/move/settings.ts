@@ -28,7 +28,7 @@ export interface OptionSpec {
 
 const SHEET = { name: 'sheet', label: 'Sheet' };
 const CSV_OPTIONS: OptionSpec[] = [
-  { name: 'format', label: 'Format', placeholder: 'csv, xlsx, parquet or jsonl' },
+  { name: 'format', label: 'Format', placeholder: 'csv, xlsx, parquet, jsonl or delta' },
   { name: 'delimiter', label: 'Delimiter', placeholder: '; or tab' },
   { name: 'encoding', label: 'Encoding', placeholder: 'windows-1252' },
 ];

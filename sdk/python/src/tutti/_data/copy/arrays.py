@@ -28,6 +28,10 @@ def strings(values: Iterable[str | None]) -> Array:
     return pa.array(values, pa.string())
 
 
+def positions(count: int) -> Array:
+    return pc.indices_nonzero(pa.repeat(True, count))
+
+
 def _offsets(array: Array) -> memoryview:
     return memoryview(array.buffers()[1]).cast("B")[4 * array.offset:4 * (array.offset + len(array) + 1)].cast("i")
 

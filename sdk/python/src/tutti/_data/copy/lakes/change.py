@@ -11,11 +11,11 @@ import pyarrow.compute as pc
 
 from tutti._data import stop
 from tutti._data.copy import arrow_batches
-from tutti._data.copy.arrays import is_ordinary, to_type, without_extension
+from tutti._data.copy.arrays import is_ordinary, positions, to_type, without_extension
 from tutti._data.copy.lakes import condition
 from tutti._data.copy.lakes.condition import Term
 from tutti._data.copy.plan import Plan
-from tutti._data.copy.rows import Array, Batch, Rows, first_true
+from tutti._data.copy.rows import Batch, Rows, first_true
 from tutti._data.copy.settings import Settings
 from tutti._data.errors import DataError
 
@@ -33,7 +33,9 @@ class Change:
                 raise DataError(f'copy.key names "{field.name}", whose type {field.type} cannot identify a row; use a decimal or text column')
         self.rows = arrow_batches.checked(rows, self.source_schema)
         self.has_rows = any(map(len, self.rows.batches()))
-        self.mode = "append" if plan.creates or (settings.mode == "merge" and not self.has_rows) else settings.mode
+        required = {*self.key, *(term.column for term in self.where if term.operator != "IS NULL")}
+        matches_nothing = plan.creates or any(column.name in required for column in plan.added) or (settings.key and not self.has_rows)
+        self.mode = "append" if matches_nothing else settings.mode
         if self.key:
             arrow_batches.reject_repeated_keys(self.rows, plan.key)
         for batch in self.rows.batches():
@@ -72,12 +74,12 @@ class Change:
             if self.mode == "merge":
                 pairs = self._pairs(batch)
                 matched += pairs["source"].chunks
-                yield batch.filter(pc.invert(pc.is_in(_positions(len(batch)), pairs["stored"])))
+                yield batch.filter(pc.invert(pc.is_in(positions(len(batch)), pairs["stored"])))
                 old, new = pa.table(batch).take(pairs["stored"]), self._source.take(pairs["source"])
                 yield from pa.table([(new if name in new.schema.names else old)[name] for name in self.schema.names], schema=self.schema).to_batches()
             else:
                 yield batch.filter(pc.invert(condition.matches(self.where, batch))) if self.mode == "replace" else batch
-        is_new = pc.invert(pc.is_in(_positions(len(self._source)), pa.concat_arrays(matched))) if matched else None
+        is_new = pc.invert(pc.is_in(positions(len(self._source)), pa.concat_arrays(matched))) if matched else None
         start = 0
         for own in self.rows.batches():
             yield self._complete(own if is_new is None else own.filter(is_new.slice(start, len(own))))
@@ -90,7 +92,7 @@ class Change:
     def _pairs(self, stored: Any) -> Any:
         """The positions of the rows that have the same key."""
         names = [str(index) for index in range(len(self.key))]
-        new, old = (pa.table([*(without_extension(rows[name]) for name in self.key), _positions(len(rows))], [*names, side])
+        new, old = (pa.table([*(without_extension(rows[name]) for name in self.key), positions(len(rows))], [*names, side])
                     for side, rows in (("source", self._source), ("stored", stored)))
         return new.join(old, names, join_type="inner", use_threads=False)
 
@@ -113,7 +115,3 @@ def _conformed(batch: Any, schema: Any) -> Any:
     names = set(batch.schema.names)
     return pa.record_batch([to_type(batch[field.name], field.type) if field.name in names else pa.nulls(len(batch), field.type) for field in schema],
                            schema=schema)
-
-
-def _positions(count: int) -> Array:
-    return pc.indices_nonzero(pa.repeat(True, count))

@@ -138,6 +138,7 @@ class Table(LakeTable):
             data = _reader(change, change.schema, (batch.arrays[0] for batch in stored()))
             _deltalake.write_deltalake(self._table, data, mode="overwrite", schema_mode="overwrite", **options)
         elif change.mode == "merge":
+            self._enable_timestamps(change)
             data = _reader(change, change.source_schema, record_batches(change.rows, change.source_schema))
             same_key = " AND ".join(f"s.{_quoted(name)} = t.{_quoted(name)}" for name in change.key)
             values = {_quoted(name): f"s.{_quoted(name)}" for name in change.source_schema.names}
@@ -149,7 +150,16 @@ class Table(LakeTable):
             data = _reader(change, [field for field in change.schema if field.name not in generated], change.applied_to(()))
             mode = "error" if change.plan.creates else "overwrite" if change.mode == "replace" else "append"
             _deltalake.write_deltalake(self._table or self._uri, data, mode=mode, schema_mode="merge" if change.plan.added else None,
-                                       predicate=_predicate(change.where) if mode == "overwrite" else None, **options)
+                                       predicate=_predicate([term for term in change.where if term.column in self.schema.names])
+                                       if mode == "overwrite" else None, **options)
+
+    def _enable_timestamps(self, change: Change) -> None:
+        """A merge would add a timestamp without time zone but not its table feature, and nobody could open the table again."""
+        is_needed = any(f"{pa.timestamp('us')}" in str(column.arrow_type) for column in change.plan.added)
+        if is_needed and "timestampNtz" not in (self._table.protocol().reader_features or ()):
+            self._table.alter.add_feature(_deltalake.TableFeatures.TimestampWithoutTimezone, allow_protocol_versions_increase=True,
+                                          commit_properties=_deltalake.CommitProperties(max_commit_retries=0))
+            self.version += 1
 
     def _claim_directory(self) -> None:
         """VACUUM would delete other files. A marker tells them from those of an unfinished first load."""
@@ -186,6 +196,8 @@ def _reader(change: Change, fields: Iterable[Any], batches: Iterable[Any]) -> An
 
 def _check_partition_values(change: Change, partitioning: list[str]) -> None:
     """They are stored as strings in the log."""
+    if len(partitioning) == len(change.schema):
+        raise DataError("copy.to.partition_by names all columns, but a Delta table needs another one")
     for index, column in enumerate(change.rows.columns):
         if column.name in partitioning and column.type == "binary":
             raise DataError(f'the partition column "{column.name}" is binary, and deltalake would alter its values')

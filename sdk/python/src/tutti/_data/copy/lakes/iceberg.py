@@ -54,7 +54,7 @@ class Table(LakeTable):
             self._table, self.schema, self.id, self.version = None, None, "", 0
             return
         self.schema = iceberg_files.arrow_schema(self._table.schema())
-        self.id, self.version = str(self._table.metadata.table_uuid), self._table.metadata.last_sequence_number
+        self.id, self.version = str(self._table.metadata.table_uuid), getattr(self._table.metadata, "last_sequence_number", 0)
 
     def close(self) -> None:
         self._catalog.close()

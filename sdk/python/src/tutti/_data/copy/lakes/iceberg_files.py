@@ -11,6 +11,7 @@ from typing import Any
 
 from tutti._data import stop
 from tutti._data.copy.arrow_batches import tables
+from tutti._data.copy.lakes import iceberg_projection
 from tutti._data.copy.lakes.condition import Term
 from tutti._data.copy.lakes.types import plain_schema
 from tutti._data.drivers import require
@@ -18,6 +19,7 @@ from tutti._data.errors import DataError
 
 _arrow = require("pyiceberg.io.pyarrow", "iceberg")
 _expressions = require("pyiceberg.expressions", "iceberg")
+iceberg_projection.install()
 
 _ROW_GROUP_BYTES = 16 << 20
 _FILE_BYTES = 512 << 20  # Iceberg's default. Like PyIceberg, this counts bytes before the compression.
