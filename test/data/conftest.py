@@ -10,6 +10,7 @@ from minio_harness import Minio
 from postgres_harness import Postgres
 from skips import pytest_make_collect_report, pytest_runtest_makereport  # noqa: F401
 from spark_harness import Standalone
+from warehouse_clients import ClickhouseClient
 
 
 @pytest.fixture(scope="module")
@@ -61,6 +62,19 @@ def minio(tmp_path_factory):
     started = Minio(tmp_path_factory.mktemp("minio"))
     yield started
     started.stop()
+
+
+@pytest.fixture(scope="module")
+def clickhouse(tmp_path_factory):
+    client = ClickhouseClient(tmp_path_factory.mktemp("clickhouse"))
+    client.fetch("select 1")
+    yield client
+    client.release()
+
+
+@pytest.fixture
+def table(request):
+    return f"t_{abs(hash(request.node.name))}"
 
 
 @pytest.fixture

@@ -13,9 +13,14 @@ DATABASES = ["postgresql", "mariadb", "sqlite", "duckdb"]
 class Client:
     """`texts` returns each cell as the database prints it, with binary values in hexadecimal digits."""
 
+    has_checks = True
+
     def __init__(self, kind, connection):
         self.kind = kind
         self.connection = connection
+
+    def release(self):
+        """Lets another process open the database."""
 
     def place(self, table):
         return {"connection": self.connection, "table": table}
@@ -116,6 +121,8 @@ class ParquetClient(DuckdbClient):
 
 
 def client_of(kind, request, directory):
+    if kind == "clickhouse":
+        return request.getfixturevalue(kind)
     if kind in ("postgresql", "mariadb"):
         return PostgresClient(request.getfixturevalue("postgres")) if kind == "postgresql" else MariadbClient(request.getfixturevalue("mariadb"))
     directory.mkdir(exist_ok=True)

@@ -19,14 +19,9 @@ MODES = {
 }
 
 
-@pytest.fixture(params=DATABASES)
+@pytest.fixture(params=[*DATABASES, "clickhouse"])
 def database(request, tmp_path):
     return client_of(request.param, request, tmp_path)
-
-
-@pytest.fixture
-def table(request):
-    return f"t_{abs(hash(request.node.name))}"
 
 
 def create(database, table):
@@ -40,7 +35,8 @@ def test_a_failure_changes_nothing_and_a_commit_is_not_repeated(copy, database, 
     settings, content, expected = MODES[mode]
     target = create(database, table)
     assert 'row 4, column "day"' in copy.error(copy.file(content + "5,x,e\n"), target, **settings)
-    copy.error(copy.file(content + "5,2,bad\n"), target, **settings)
+    if database.has_checks:
+        copy.error(copy.file(content + "5,2,bad\n"), target, **settings)
     assert database.rows(table) == OLD
     copy(copy.file(content), target, **settings)
     assert copy({"path": "gone.csv"}, target, earlier=copy.external_ids[-1], **settings)["row_count"] == 2
@@ -53,6 +49,7 @@ def test_an_interruption_changes_nothing(copy, database, table, mode, how):
     """After a kill just before its commit, a step can find out only from PostgreSQL whether it has committed."""
     settings, content, expected = MODES[mode]
     target, source = create(database, table), copy.file(content)
+    database.release()
     code, earlier = copy.interrupted(how, source, target, **settings)
     assert (code, database.rows(table)) == (143 if how == signal.SIGTERM else -how, OLD)
     if how == signal.SIGKILL and database.kind != "postgresql":
@@ -145,7 +142,7 @@ def test_keys_are_compared_as_the_table_compares_them(copy, database, table):
     source = copy.file("code,n\naB3x,1\nAb3X,2\nresume,3\nrésumé,4\n")
     copy(source, database.place(table), mode="merge", key=["code"])
     assert len(database.rows(table)) == 4
-    if database.kind != "postgresql":
+    if database.kind in ("mariadb", "sqlite", "duckdb"):
         database.run(f"create table {table}_2 (code varchar(10) {'' if database.kind == 'mariadb' else 'collate nocase'}, n integer)")
         assert "rows 2 and 3 have the same key" in copy.error(source, database.place(f"{table}_2"), mode="merge", key=["code"])
 
@@ -162,10 +159,11 @@ def test_replace_changes_no_other_table(copy, request, tmp_path, table, kind):
 
 
 def test_generated_columns_are_left_to_the_database(copy, database, table):
-    definition = f"(a integer, b integer generated always as (a * 2) {'virtual' if database.kind == 'duckdb' else 'stored'}, c integer default 7)"
+    computed = {"duckdb": "generated always as (a * 2) virtual", "clickhouse": "materialized a * 2"}
+    definition = f"(a integer, b integer {computed.get(database.kind, 'generated always as (a * 2) stored')}, c integer default 7)"
     database.run(f"create table {table} {definition}; create table {table}_2 {definition}; insert into {table} (a, c) values (1, 3)")
     copy(database.place(table), database.place(f"{table}_2"), mode="replace")
-    assert database.rows(f"{table}_2") == ["1|2|3"]
+    assert database.rows(f"{table}_2", "a, b, c") == ["1|2|3"]
 
 
 LIMITS = {
@@ -179,6 +177,13 @@ LIMITS = {
     "sqlite": {"decimal(30, 10)": "12345678901234567890.5", "real": "0.12345678901234567891", "string": "007"},
     "duckdb": {"timestamp_s": "2026-12-31 23:59:59.7", "float": "16777217.25", "integer[]": "[1.5]", "uuid": "x", "ubigint": "-1",
                "struct(a decimal(3, 1))": '{"a": 1.25}', "struct(a integer)": '{"a": 1, "b": 2}', "float[]": "[16777217.25]"},
+    "clickhouse": {"UInt8": "256", "UInt64": str(2**64), "UInt128": "-1", "Float32": "1234567.89", "Decimal(4, 1)": "1.25", "Date": "1969-12-31",
+                   "Date32": "9999-12-31", "DateTime": "2026-12-31 23:59:59.7", "DateTime('UTC')": "2107-01-01T00:00:00Z"},
+    "trino": {"integer": "3000000000", "real": "1234567.89", "decimal(4, 1)": "1.25", "timestamp(6)": "2026-12-31 23:59:59.9999999",
+              "array(integer)": "[1.5]"},
+    "snowflake": {"number(4, 1)": "1.25", "integer": "1.5", "varchar(2)": "abc", "float": "9007199254740993", "timestamp_ntz": "soon"},
+    "bigquery": {"int64": str(2**63), "numeric": "0.0000000001", "datetime": "2026-12-31 23:59:59.9999999"},
+    "redshift": {"smallint": "40000", "real": "1234567.89", "varchar(2)": "語", "numeric(4, 1)": "1.25"},
 }
 
 
@@ -213,3 +218,12 @@ def test_a_database_through_sqlalchemy(copy, request, tmp_path):
     for _ in range(2):
         copy(copy.file("id,extra\n5,x\n"), target, new_columns="add", **MODES["cursor"][0])
     assert database.rows("t") == ["1|1|a|", "3|2|c|", "4|2|d|", "5|||x"]
+
+
+def test_the_generic_loader_checks_limits_before_it_deletes(copy, postgres, table):
+    postgres.psql(f"create table {table} (n integer, ratio real); insert into {table} values (1, 1)")
+    connection = postgres.connection() | {"kind": "postgresql+psycopg", "url": postgres.url.replace("postgresql", "postgresql+psycopg")}
+    connection["options"]["autocommit"] = True
+    for row in ("3000000000,1", "2,1234567.89"):
+        assert "row 2" in copy.error(copy.file(f"n,ratio\n{row}\n"), {"connection": connection, "table": table}, mode="replace")
+    assert postgres.psql(f"select * from {table}") == "1|1"

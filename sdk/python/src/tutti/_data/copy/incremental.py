@@ -22,7 +22,7 @@ from tutti._data import connection, database_file, drivers
 from tutti._data.binding import Bindings
 from tutti._data.copy import conversion, selection
 from tutti._data.copy.arrays import strings, to_text, to_type
-from tutti._data.copy.databases.cursor_store import CursorStore, Move, Position
+from tutti._data.copy.databases.cursor_store import Move, Position, open_store
 from tutti._data.copy.databases.query import Floor
 from tutti._data.copy.databases.tables import open_table
 from tutti._data.copy.lakes.tables import is_lake_table
@@ -244,7 +244,7 @@ def _look_up(target: Location, name: str, *, checks_renaming: bool) -> tuple[lis
     with drivers.connect(link, read_only=True) as database:
         database.begin(read_only=True)
         table = open_table(database, target.table)
-        store = CursorStore(database, target.table)
+        store = open_store(database, target.table)
         positions, exists = store.positions(), table.columns() is not None
         if checks_renaming and exists and not positions and (former := store.former_name(name)):
             raise DataError(f"the table {target.table} has rows but no cursor, and {former} may be its former name. To continue, change "

@@ -17,6 +17,8 @@ from tutti._data.errors import DataError
 
 _MODULES = {"postgresql": "postgresql", "duckdb": "duckdb", "sqlite": "sqlite",
             **dict.fromkeys(("mysql", "mariadb", "mysql+pymysql", "mariadb+pymysql"), "mysql")}
+# By SQLAlchemy's name of the backend.
+_WAREHOUSES = {"clickhousedb": "clickhouse", **{name: name for name in ("trino", "snowflake", "bigquery", "databricks")}}
 NOT_DATABASES = frozenset({"s3", "sftp", "spark", "sc", "gsheets", "http", "https", "kafka", "sqs", "iceberg"})
 
 
@@ -47,7 +49,8 @@ def connect(connection: Connection, *, read_only: bool = False) -> Iterator[Data
     """In the block, a stop cancels the running statement. A file is opened only for reading if `read_only` is set."""
     if connection.kind in NOT_DATABASES:
         raise connection.error(f"the step needs a SQL database, but the kind of this connection is {connection.kind}")
-    module = importlib.import_module(f"{__name__}.{_module_of(connection)}")
+    warehouse = _WAREHOUSES.get(connection.kind.partition("+")[0])
+    module = importlib.import_module(f"{__name__}.warehouses.{warehouse}" if warehouse else f"{__name__}.{_module_of(connection)}")
     database: Database = module.Driver(connection, read_only=read_only)
     with contextlib.closing(database), stop.cancelling(database.cancel), database.translated_errors():
         yield database

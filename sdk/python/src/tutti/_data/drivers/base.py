@@ -38,6 +38,11 @@ class Database(abc.ABC):
     namespace: str  # identifies the server in stored cursors
     _begin_statement = "BEGIN"
 
+    @property
+    def backend(self) -> str:
+        """The scheme of the URL, without the driver."""
+        return self.connection.kind.partition("+")[0]
+
     @abc.abstractmethod
     def execute(self, text: str, values: Sequence[Any] = ()) -> Result:
         """Runs one statement. Its rows are streamed, and are valid until the next statement."""

@@ -187,6 +187,8 @@ class Driver(Database):
         message = str(error).strip()
         if self.native.broken or (error.sqlstate is None and isinstance(error, psycopg.OperationalError)):
             return ConnectionLost(f"connection {self.connection.name} was lost: {message}")
+        if self.native.info.parameter_status("padb_version"):  # It lacks savepoints, COPY FROM STDIN and the IDs of transactions.
+            return self.connection.error(f"{message}. The server is Redshift, so change the scheme of the URL to redshift")
         if error.sqlstate is None:
             return DataError(message)
         details = filter(None, (error.diag.message_primary, error.diag.message_detail, error.diag.message_hint))

@@ -20,11 +20,14 @@ sqlalchemy = require("sqlalchemy", "sqlalchemy")
 
 # Marks a placeholder until all other colons are escaped. No statement contains this character.
 _MARK = "\0"
+PLACEHOLDER = re.compile(rf"{_MARK}p(\d+)")
 # Connection, rollback, resources, operator intervention, system, a lock, and a timeout of ODBC.
 _RETRYABLE_STATES = ("08", "40", "53", "57", "58", "55", "HYT")
 
 
 class Driver(Database):
+    HAS_ISOLATION_LEVELS = True  # Otherwise each statement commits anyway.
+
     def __init__(self, connection: Connection, *, read_only: bool) -> None:
         self.connection = connection
         self.dialect = dialect_of(connection)
@@ -37,12 +40,11 @@ class Driver(Database):
                 if not read_only:
                     database_file.check_outlives_pod(path, f"connection {connection.name}")
             self._postgresql_driver = url.get_driver_name() if url.get_backend_name() == "postgresql" else ""
-            engine = sqlalchemy.create_engine(url, connect_args=options, poolclass=sqlalchemy.NullPool,
-                                              **sqlalchemy_postgresql.engine_options(self._postgresql_driver))
-            self.native = engine.connect()
+            self.native = self._create_engine(url, dict(options), **sqlalchemy_postgresql.engine_options(self._postgresql_driver)).connect()
         except (ImportError, sqlalchemy.exc.NoSuchModuleError) as error:
             raise connection.error(f"{sys.executable} has no SQLAlchemy driver for {connection.kind}: {error}. Install it there, or add it "
-                                   "and SQLAlchemy to the lock file of the step's bundle") from None
+                                   "and SQLAlchemy to the lock file of the step's bundle. 'tutti drivers' lists the kinds that a node installs "
+                                   "itself") from None
         except (sqlalchemy.exc.SQLAlchemyError, TypeError, ValueError) as error:
             raise connection.error(_message_of(error), retryable=isinstance(error, sqlalchemy.exc.OperationalError)) from None
         self.namespace = f"{url.get_backend_name()}://{url.host or ''}{f':{url.port}' if url.port else ''}"
@@ -58,6 +60,9 @@ class Driver(Database):
         self.capabilities = capabilities.through_sqlalchemy(url.get_backend_name(), (preparer.initial_quote, preparer.final_quote),
                                                             autocommits=autocommits)
 
+    def _create_engine(self, url: Any, options: dict[str, Any], **arguments: Any) -> Any:
+        return sqlalchemy.create_engine(url, connect_args=options, poolclass=sqlalchemy.NullPool, **arguments)
+
     def bind(self, statement: Statement, bindings: binding.Bindings) -> binding.Bound:
         def accepts(text: str, values: list[Any]) -> bool:
             return sqlalchemy_postgresql.psycopg_accepts(self._driver_connection, text.replace(f"{_MARK}p", "$"), values)
@@ -69,18 +74,19 @@ class Driver(Database):
     def execute(self, text: str, values: Sequence[Any] = ()) -> Result:
         if not self._in_transaction and not self._autocommits:
             self._set_autocommit(enabled=True)
-        if _MARK in text or not values:
-            text = text.replace(":", r"\:").replace(_MARK, ":")
-        statement = sqlalchemy.text(text)
         # Some drivers stream with a cursor on the server, which accepts only a plain query.
         streams = self._in_transaction and re.match(r"\s*select\b(?!.*\binto\b)", text, re.IGNORECASE | re.DOTALL) is not None
         streams = streams and ";" not in text
         with self._watching_cursor():
-            result = self.native.execute(statement, {f"p{number}": value for number, value in enumerate(values, start=1)},
-                                         execution_options={"stream_results": streams})
+            result = self.native.execute(*self._statement(text, values), execution_options={"stream_results": streams})
         if not result.returns_rows:
             return Result(changed=self._changed)
         return Result([Column(name) for name in result.keys()], batched_rows(result.fetchmany) if streams else _rows(result))  # noqa: SIM118
+
+    def _statement(self, text: str, values: Sequence[Any]) -> tuple[Any, dict[str, Any]]:
+        if _MARK in text or not values:
+            text = text.replace(":", r"\:").replace(_MARK, ":")
+        return sqlalchemy.text(text), {f"p{number}": value for number, value in enumerate(values, start=1)}
 
     @contextlib.contextmanager
     def _watching_cursor(self) -> Iterator[None]:
@@ -110,7 +116,8 @@ class Driver(Database):
 
     def _set_autocommit(self, *, enabled: bool) -> None:
         self.native.commit()
-        self.native.execution_options(isolation_level="AUTOCOMMIT" if enabled else self.native.default_isolation_level)
+        if self.HAS_ISOLATION_LEVELS:
+            self.native.execution_options(isolation_level="AUTOCOMMIT" if enabled else self.native.default_isolation_level)
         self._autocommits = enabled
 
     def use_read_committed(self) -> None:

@@ -22,14 +22,15 @@ from tutti._data.copy.databases.sqlite import column_of
 from tutti._data.copy.rows import TYPED, Array, Batch, Column, Rows, arrow_type_of, cell_of, limited, numbered, spool
 from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
+from tutti._data.results import Result
 
 # The Python types of the values that a column of each declared type can have.
 _VALUE_TYPES: dict[str, set[type]] = {"integer": {int}, "float": {float, str}, "decimal": {int, float, decimal.Decimal},
-                                      "binary": {bytes}, "text": {str}, "date": {str}, "timestamp": {str}, "timestamptz": {str}}
+                                      "binary": {bytes, bytearray}, "text": {str}, "boolean": {bool}, "time": {datetime.time}, "date": {str, datetime.date},
+                                      "timestamp": {str, datetime.datetime}, "timestamptz": {str, datetime.datetime}}
 
 
 def read(database: Database, query: Query, rows: Rows, limit: int | None, *, is_sqlite: bool) -> Rows:
-    """A column gets its declared type if all of its values fit it. SQLite does not enforce that."""
     declared = _sqlite_columns(database, query) if is_sqlite else []
     text = query.text
     if declared and query.floor and query.floor.type == "integer":  # SQLite would compare dates as strings.
@@ -37,6 +38,12 @@ def read(database: Database, query: Query, rows: Rows, limit: int | None, *, is_
         text = f"SELECT * FROM {query.nested}{condition}" if condition else text
     is_postgresql = generic_postgresql.is_postgresql(database) and query.can_be_nested
     result = generic_postgresql.execute(database, query) if is_postgresql else database.execute(text, query.values)
+    declared = [dataclasses.replace(column, is_stored_as_text=column.type.startswith("timestamp")) for column in declared]
+    return from_result(result, declared, rows, limit)
+
+
+def from_result(result: Result, declared: list[Column], rows: Rows, limit: int | None) -> Rows:
+    """A column gets its declared type if all of its values fit it. SQLite does not enforce that."""
     if not result.columns:
         raise DataError(f"{rows.name} has no columns")
     seen: list[set[type]] = [set() for _ in result.columns]
@@ -45,8 +52,8 @@ def read(database: Database, query: Query, rows: Rows, limit: int | None, *, is_
                for column, types in zip(result.columns, seen, strict=True)]
     for index, column in enumerate(declared):
         # NUMERIC without digits says only that the values are numbers of any kind.
-        if column.type and seen[index] <= _VALUE_TYPES[column.type] and (column.type != "decimal" or column.precision):
-            columns[index] = dataclasses.replace(column, name=columns[index].name, is_stored_as_text=column.type.startswith("timestamp"))
+        if column.type in _VALUE_TYPES and seen[index] <= _VALUE_TYPES[column.type] and (column.type != "decimal" or column.precision):
+            columns[index] = dataclasses.replace(column, name=columns[index].name)
     for batch in stored() if any(column.type not in ("", "text") for column in columns) else ():
         columns = list(map(_fitting, batch.arrays, columns))
 
@@ -99,7 +106,7 @@ def _typed(cells: Array, column: Column) -> Array:
             text = mapped(text, lambda number: format(decimal.Decimal(number), "f"))
         limits.check(text, column, may_round=True)
     typed = to_type(text, arrow_type_of(column))
-    return text if column.type in ("timestamp", "timestamptz") else typed  # A text column keeps the spelling.
+    return text if column.is_stored_as_text else typed  # A text column keeps the spelling.
 
 
 def _fitting(cells: Array, column: Column) -> Column:

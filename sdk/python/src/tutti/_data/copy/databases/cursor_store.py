@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import itertools
 import os
 from typing import NamedTuple
 
-from tutti._data.copy.databases.tables import open_table
+from tutti._data.copy.databases.tables import open_table, table_class
 from tutti._data.copy.rows import Column
 from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
+from tutti._data.results import drain
 
 TABLE = "tutti_cursors"
 
@@ -32,7 +34,8 @@ class CursorStore:
     def __init__(self, database: Database, target: str) -> None:
         schema, _, self._target = target.rpartition(".")
         self._database = database
-        self._table = open_table(database, f"{schema}.{TABLE}" if schema else TABLE)
+        self._prefix = f"{schema}." if schema else ""
+        self._table = open_table(database, self._prefix + TABLE)
 
     def positions(self) -> list[Position]:
         """All of the target."""
@@ -43,7 +46,7 @@ class CursorStore:
 
     def former_name(self, cursor_name: str) -> str | None:
         """If the target has rows: a name that has such a cursor, and either has no table or differs only in letter case."""
-        database, prefix = self._database, self._table.name.removesuffix(TABLE)
+        database, prefix = self._database, self._prefix
         if self._table.columns() is None:
             return None
         query = f"SELECT target_table FROM {self._table.quoted_name} WHERE cursor_name = {database.placeholder(1)}"
@@ -54,27 +57,48 @@ class CursorStore:
         return None
 
     def create(self) -> None:
-        if not self._database.is_transactional(self._table.name.removesuffix(TABLE) + self._target):
-            raise DataError(f"copy.cursor needs a transaction, but a rollback may not undo changes to {self._target}")
+        self.check_transactions()
         if self._table.columns() is None:
             self._table.create([Column(name, "text") for name in ("target_table", *Position._fields)], [0, 1])
 
-    def clear(self) -> None:
-        self._database.execute(f"DELETE FROM {self._table.quoted_name} WHERE target_table = {self._database.placeholder(1)}", [self._target])
+    def check_transactions(self) -> None:
+        if not self._database.is_transactional(self._prefix + self._target):
+            raise DataError(f"copy.cursor needs a transaction, but a rollback may not undo changes to {self._target}")
 
-    def apply(self, move: Move) -> None:
-        """Fails if another load has moved the cursor, because both have then read the same rows."""
+    def clear(self) -> None:
+        drain(self._database.execute(f"DELETE FROM {self._table.quoted_name} WHERE target_table = {self._database.placeholder(1)}", [self._target]))
+
+    def apply(self, move: Move, *, is_repeatable: bool) -> None:
+        """Fails if another load has moved the cursor, because both have then read the same rows.
+
+        `is_repeatable` says that the step may write rows that the target already has."""
         position = move.after or move.before
         assert position
         database, name = self._database, self._table.quoted_name
-        marks = [database.placeholder(number) for number in range(1, len(Position._fields) + 2)]
+        marks = [database.placeholder(number) for number in (1, 2, 3)]
         own = f"FROM {name} WHERE target_table = {marks[0]} AND cursor_name = {marks[1]}"
         key = [self._target, position.cursor_name]
         if move.before:
             database.execute(f"DELETE {own} AND load_id = {marks[2]}", [*key, move.before.load_id])
         # The key of the table rejects the second of two loads that both pass this check.
         if database.one_row(f"SELECT count(*) {own}", key)[0]:
-            raise DataError(f"another load has moved the cursor of {self._target} while this one was reading", retryable=True)
+            raise self.moved_error()
         if move.after:
-            database.execute(f"INSERT INTO {name} (target_table, {', '.join(Position._fields)}) VALUES ({', '.join(marks)})",
-                             [self._target, *move.after._replace(load_id=os.urandom(8).hex())])
+            self.insert([move.after._replace(load_id=os.urandom(8).hex())])
+
+    def moved_error(self) -> DataError:
+        return DataError(f"another load has moved the cursor of {self._target} while this one was reading", retryable=True)
+
+    def insert(self, positions: list[Position]) -> None:
+        marks = map(self._database.placeholder, itertools.count(1))
+        tuples = ", ".join(f"({', '.join(itertools.islice(marks, len(position) + 1))})" for position in positions)
+        drain(self._database.execute(f"INSERT INTO {self._table.quoted_name} (target_table, {', '.join(Position._fields)}) VALUES {tuples}",
+                                     [value for position in positions for value in (self._target, *position)]))
+
+
+def open_store(database: Database, target: str) -> CursorStore:
+    if database.capabilities.transactions or not table_class(database).IS_STAGED:
+        return CursorStore(database, target)
+    from tutti._data.copy.warehouses.cursor_store import MarkedCursorStore
+
+    return MarkedCursorStore(database, target)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Iterator
 from typing import Any
 
@@ -9,7 +10,7 @@ from tutti._data import drivers
 from tutti._data.copy.conversion import with_decimal_digits
 from tutti._data.copy.databases import generic_postgresql, postgresql
 from tutti._data.copy.databases.postgresql_types import Type
-from tutti._data.copy.databases.table import Table
+from tutti._data.copy.databases.table import Table, integer_range
 from tutti._data.copy.key_index import KeyIndex
 from tutti._data.copy.rows import Batch, Column, Rows, quoted, text
 from tutti._data.copy.values import python_values
@@ -18,6 +19,9 @@ from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
 
 _KEYS_IN_QUERY = 500
+_INTEGER_BITS = {"SMALLINT": 16, "MEDIUMINT": 24, "INTEGER": 32}
+# Elsewhere, as in SQLite and Oracle, INTEGER and REAL may have more bits.
+_WITH_STANDARD_SIZES = frozenset({"postgresql", "mysql", "mariadb", "mssql", "awsathena", "presto", "db2", "teradatasql"})
 
 
 class GenericTable(Table):
@@ -26,6 +30,8 @@ class GenericTable(Table):
         self._sql = drivers.require("sqlalchemy", "sqlalchemy")
         schema, _, self._table_name = name.rpartition(".")
         self._schema = schema or None
+        if database.native.dialect.requires_name_normalize:  # SQLAlchemy does not quote a name in lower case, so the database folds it.
+            self.quoted_name = database.quote_name(".".join(map(database.native.dialect.denormalize_name, name.split("."))))
         self._can_lock = generic_postgresql.is_postgresql(database) and database.capabilities.transactions
         self._interval_types: dict[str, Type] = {}
         self._parsed_columns: set[str] = set()  # The server reads their values from strings without a type.
@@ -55,24 +61,26 @@ class GenericTable(Table):
             self._interval_types = generic_postgresql.interval_columns(self.database, self.quoted_name)
             self._parsed_columns = {*self._interval_types,
                                     *(entry["name"] for entry in described if isinstance(entry["type"], (sql.JSON, sql.Uuid, sql.Enum)))}
+        return [dataclasses.replace(self.column_of(entry["name"], entry["type"]), not_null=not entry["nullable"], is_generated="computed" in entry,
+                                    has_default=entry.get("default") is not None or bool(entry.get("autoincrement") or entry.get("identity")))
+                for entry in described]
+
+    def column_of(self, name: str, native: Any) -> Column:
+        sql = self._sql
         kinds = ((sql.Boolean, "boolean"), (sql.Integer, "integer"), (sql.Float, "float"), (sql.Numeric, "decimal"), (sql.DateTime, "timestamp"),
                  (sql.Date, "date"), (sql.Time, "time"), (sql.LargeBinary, "binary"))
-        columns = []
-        for entry in described:
-            native = entry["type"]
-            type_name = next((name for kind, name in kinds if isinstance(native, kind)), "text")
-            limits: dict[str, Any] = {"text": {"max_length": getattr(native, "length", None)},
-                                      "decimal": {name: getattr(native, name, None) for name in ("precision", "scale")}}.get(type_name, {})
-            has_default = entry["default"] is not None or bool(entry.get("autoincrement") or entry.get("identity"))
-            has_zone = type_name == "timestamp" and native.timezone
-            if type_name in ("timestamp", "time"):
-                limits = {"fraction_digits": getattr(native, "fsp", getattr(native, "precision", None))}
-            if own := self._interval_types.get(entry["name"]):
-                limits = {"is_interval": own.name == "interval"}
-            columns.append(Column(entry["name"], "timestamptz" if has_zone else type_name, not_null=not entry["nullable"], has_default=has_default,
-                                  float_bits=64 if type_name == "float" else None, is_generated="computed" in entry,
-                                  parses_json=isinstance(native, sql.JSON), **limits))
-        return columns
+        type_name = next((name for kind, name in kinds if isinstance(native, kind)), "text")
+        size = type(native).__name__ if self.database.backend in _WITH_STANDARD_SIZES else ""
+        limits: dict[str, Any] = {"text": {"max_length": getattr(native, "length", None)}, "float": {"float_bits": 32 if size == "REAL" else 64},
+                                  "decimal": {name: getattr(native, name, None) for name in ("precision", "scale")}}.get(type_name, {})
+        if type_name == "integer":
+            limits = {"integer_range": integer_range(_INTEGER_BITS.get(size, 64), signed=not getattr(native, "unsigned", False))}
+        if type_name in ("timestamp", "time"):
+            limits = {"fraction_digits": getattr(native, "fsp", getattr(native, "precision", None))}
+        if own := self._interval_types.get(name):
+            limits = {"is_interval": own.name == "interval"}
+        has_zone = type_name == "timestamp" and native.timezone
+        return Column(name, "timestamptz" if has_zone else type_name, parses_json=isinstance(native, sql.JSON), **limits)
 
     def dependent(self, *, including_itself: bool) -> str | None:
         if self.database.native.dialect.name == "sqlite":  # It enforces no foreign keys by default.
@@ -91,10 +99,13 @@ class GenericTable(Table):
     def prepare_new(self, rows: Rows) -> Rows:
         return with_decimal_digits(rows, 38, 37)
 
-    def _table(self, columns: list[Column], key: list[int]) -> Any:
+    def types(self) -> dict[str, Any]:
         sql = self._sql
-        types = {"integer": sql.BigInteger(), "float": sql.Double(), "boolean": sql.Boolean(), "date": sql.Date(), "timestamp": sql.DateTime(),
-                 "timestamptz": sql.DateTime(timezone=True), "time": sql.Time(), "binary": sql.LargeBinary()}
+        return {"integer": sql.BigInteger(), "float": sql.Double(), "boolean": sql.Boolean(), "date": sql.Date(), "timestamp": sql.DateTime(),
+                "timestamptz": sql.DateTime(timezone=True), "time": sql.Time(), "binary": sql.LargeBinary()}
+
+    def _table(self, columns: list[Column], key: list[int]) -> Any:
+        sql, types = self._sql, self.types()
         described = [sql.Column(column.name, sql.Numeric(column.precision, column.scale) if column.type == "decimal"
                                 else sql.types.NullType() if column.name in self._parsed_columns  # A string would be cast to VARCHAR.
                                 else types.get(column.type, sql.Unicode(255) if index in key else sql.UnicodeText()),

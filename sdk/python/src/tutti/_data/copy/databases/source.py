@@ -13,6 +13,7 @@ from tutti._data.binding import Bindings
 from tutti._data.copy.databases import cell_source, duckdb_source, mysql_source, postgresql_params, postgresql_source
 from tutti._data.copy.databases.postgresql import find_table
 from tutti._data.copy.databases.query import Floor, Query
+from tutti._data.copy.databases.tables import WAREHOUSES
 from tutti._data.copy.rows import Batch, Rows, limited, numbered, spool
 from tutti._data.copy.settings import Location
 from tutti._data.datasets import Dataset
@@ -33,6 +34,10 @@ def read(location: Location, params: dict[str, Any], limit: int | None, floor: F
             database.execute(statement)
         query, sources = _table_query(database, kind, location) if location.table else _own_query(database, location, params)
         query = dataclasses.replace(query, floor=floor)
+        if database.backend in WAREHOUSES:
+            from tutti._data.copy.warehouses import source  # It needs SQLAlchemy.
+
+            return source.read(database, query, Rows(name, location, [], lambda: iter(())), limit), sources
         if kind not in _READERS or (kind != "mysql" and not query.can_be_nested):
             return cell_source.read(database, query, Rows(name, location, [], lambda: iter(())), limit, is_sqlite=kind == "sqlite"), sources
         columns, parts = _READERS[kind](database, query)

@@ -25,6 +25,10 @@ def integer_range(bits: int, *, signed: bool = True) -> tuple[int, int]:
     return (-2**(bits - 1), 2**(bits - 1) - 1) if signed else (0, min(2**bits, 2**63) - 1)
 
 
+def outside_error(rows: Rows, row_number: int, where: Condition) -> DataError:
+    return DataError(f"{rows.place(row_number)}: the row does not match copy.where ({where.source}), so a repeated load would not replace it")
+
+
 class Table(abc.ABC):
     """All methods run in the step's transaction."""
 
@@ -32,6 +36,7 @@ class Table(abc.ABC):
     INSERT_OPTIONS = ""
     RETYPES = False  # Whether `retype` works, and `columns` reports `is_untyped`.
     COMPARES_NEWEST = False  # Whether `write` applies `newest`.
+    IS_STAGED = False  # Whether a load changes the table at once, also without a transaction.
     DROP_STAGING = f"DROP TABLE {STAGING}"
 
     def __init__(self, database: Database, name: str) -> None:
@@ -210,16 +215,19 @@ class Table(abc.ABC):
             alias = self.quoted_name.rpartition(".")[2]
             (outside,) = self.database.one_row(f"SELECT min({ROW_NUMBER}) FROM {STAGING} AS {alias} WHERE {where.text} IS NOT TRUE", where.values)
             if outside is not None:
-                raise DataError(f"{rows.place(outside)}: the row does not match copy.where ({where.source}), so a repeated load would not replace it")
+                raise outside_error(rows, outside, where)
         if key:
             self.prepare_staging(self.column_list([rows.columns[index] for index in key]))
             keys = ", ".join(self.key_value(rows.columns[index]) for index in key)
             query = f"SELECT min({ROW_NUMBER}), max({ROW_NUMBER}) FROM {STAGING} GROUP BY {keys} HAVING count(*) > 1 ORDER BY 1 LIMIT 1"
             for first, second in list(self.database.execute(query).rows):
-                cells = next(cells for number, cells in records_of(rows.select(key).batches()) if number == first)
-                shown = ", ".join(f"{rows.columns[index].name} = {quoted(cell or '')}" for index, cell in zip(key, cells, strict=True))
-                raise rows.same_key_error(first, second, f"{shown}, as the table {self.name} compares keys")
+                raise self.same_key_error(rows.select(key), first, second)
             self.match_keys([rows.columns[index] for index in key])
+
+    def same_key_error(self, keys: Rows, first: int, second: int) -> DataError:
+        cells = next(cells for number, cells in records_of(keys.batches()) if number == first)
+        shown = ", ".join(f"{column.name} = {quoted(cell or '')}" for column, cell in zip(keys.columns, cells, strict=True))
+        return keys.same_key_error(first, second, f"{shown}, as the table {self.name} compares keys")
 
     def _write_staged(self, columns: list[Column], key: list[int]) -> None:
         """A merge needs no unique index on the key."""

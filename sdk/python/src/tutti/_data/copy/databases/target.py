@@ -8,7 +8,7 @@ import tempfile
 
 from tutti._data import connection, database_file, datasets, drivers, transaction
 from tutti._data.copy import conversion, planning, where
-from tutti._data.copy.databases.cursor_store import CursorStore, Move
+from tutti._data.copy.databases.cursor_store import Move, open_store
 from tutti._data.copy.databases.table import Table
 from tutti._data.copy.databases.tables import open_table
 from tutti._data.copy.plan import Plan, type_text
@@ -24,7 +24,7 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally, move
 
         def work() -> Report:
             table = open_table(database, location.table)
-            store = CursorStore(database, location.table) if move and (move.after or move.is_reset) else None
+            store = open_store(database, location.table) if move and (move.after or move.is_reset) else None
             if store:
                 table.create_schema()
                 store.create()  # Before any row is written, because it may commit.
@@ -32,7 +32,7 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally, move
                     store.clear()
             _load(table, rows, settings, tally)
             if store and move:
-                store.apply(move)
+                store.apply(move, is_repeatable=settings.mode == "merge" or bool(settings.cursor and settings.cursor.reset))
             report = tally.report(location.table, datasets.table(database, location.table, location.connection))
             report.data["connection"] = database.connection.name
             return report

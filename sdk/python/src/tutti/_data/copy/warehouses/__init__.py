@@ -1,0 +1,1 @@
+"""Warehouses as targets and sources of a Copy step."""

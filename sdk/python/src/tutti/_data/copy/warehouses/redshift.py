@@ -1,0 +1,69 @@
+"""A table of Redshift, which has transactions and temporary tables, but no COPY from a client."""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import Any, ClassVar
+
+import pyarrow.compute as pc
+
+from tutti._data.copy.conversion import with_decimal_digits
+from tutti._data.copy.databases.table import Table
+from tutti._data.copy.rows import Batch, Column, Rows, text
+from tutti._data.copy.values import python_values
+from tutti._data.copy.warehouses import native_types
+
+_VALUES_MAX = 30_000  # The protocol counts them in 16 bits.
+_TEXT = "VARCHAR(65535)"  # TEXT has only 256 bytes.
+_COLUMNS_QUERY = """
+    SELECT attname, format_type(atttypid, atttypmod), attnotnull, atthasdef
+    FROM pg_attribute JOIN pg_class ON pg_class.oid = attrelid JOIN pg_namespace ON pg_namespace.oid = relnamespace
+    WHERE relname = {} AND {} AND attnum > 0 AND NOT attisdropped ORDER BY attnum"""
+
+
+class RedshiftTable(Table):
+    TYPES: ClassVar = {"text": _TEXT, "integer": "BIGINT", "float": "DOUBLE PRECISION", "boolean": "BOOLEAN", "date": "DATE",
+                       "timestamp": "TIMESTAMP", "timestamptz": "TIMESTAMPTZ", "time": "TIME", "json": _TEXT, "binary": _TEXT}
+    COMPARES_NEWEST = True
+
+    def columns(self) -> list[Column] | None:
+        """By default, Redshift folds quoted names too."""
+        return self._describe(self.name) or self._describe(self.name.lower())
+
+    def _describe(self, name: str) -> list[Column] | None:
+        database, parts = self.database, name.split(".")[:-3:-1]
+        in_schema = f"nspname = {database.placeholder(2)}" if parts[1:] else "pg_table_is_visible(attrelid)"
+        found = database.execute(_COLUMNS_QUERY.format(database.placeholder(1), in_schema), parts).rows
+        return [dataclasses.replace(native_types.column_of(column, native, {"binary varying": "binary"}), not_null=not_null, has_default=has_default)
+                for column, native, not_null, has_default in found] or None
+
+    def missing_schema(self) -> str:
+        schema = self.name.rpartition(".")[0].rpartition(".")[2]
+        query = f"SELECT count(*) FROM pg_namespace WHERE lower(nspname) = {self.database.placeholder(1)}"
+        return schema if schema and not self.database.one_row(query, [schema.lower()])[0] else ""
+
+    def prepare_new(self, rows: Rows) -> Rows:
+        return with_decimal_digits(rows, 38, 37)
+
+    def load(self, rows: Rows, quoted_name: str) -> None:
+        width = len(rows.columns)
+        step = max(1, _VALUES_MAX // width)
+        forms = ["FROM_HEX({})" if column.type == "binary" else "{}" for column in rows.columns]
+        for batch in rows.batches():
+            records = list(zip(*(_values(rows, batch, index) for index in range(width)), strict=True))
+            for start in range(0, len(records), step):
+                values = [value for record in records[start:start + step] for value in record]
+                tuples = (", ".join(form.format(self.database.placeholder(number)) for number, form in enumerate(forms, start=first + 1))
+                          for first in range(0, len(values), width))
+                self.database.execute(f"INSERT INTO {quoted_name} ({self.column_list(rows.columns)}) VALUES ({'), ('.join(tuples)})", values)
+
+
+def _values(rows: Rows, batch: Batch, index: int) -> list[Any]:
+    column = rows.columns[index]
+    if column.type == "text":
+        cells = text(rows, batch, index)
+        rows.reject(batch, index, pc.match_substring(cells, "\0"), "has a NUL character, which the driver cannot send")
+        if column.max_length:
+            rows.reject(batch, index, pc.greater(pc.binary_length(cells), column.max_length), f"is longer than the column's {column.max_length} bytes")
+    values = python_values(rows, batch, index)
+    return [None if value is None else value.hex() for value in values] if column.type == "binary" else values

@@ -1,0 +1,282 @@
+"""Loads a warehouse's table through a staging table, so that the target changes once, after all checks.
+
+The staging table has the values as canonical text, which all warehouses cast alike. Their mappings of Parquet types differ."""
+
+from __future__ import annotations
+
+import abc
+import contextlib
+import dataclasses
+import os
+import re
+import time
+from collections.abc import Sequence
+from typing import Any, ClassVar
+
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tutti._data.copy.arrays import data_bytes, to_text
+from tutti._data.copy.conversion import with_decimal_digits
+from tutti._data.copy.databases.generic import GenericTable
+from tutti._data.copy.databases.table import Table, outside_error
+from tutti._data.copy.plan import UNTYPED_COMMENT
+from tutti._data.copy.rows import Array, Batch, Column, Rows, arrow_type_of, cast, spool, text
+from tutti._data.copy.warehouses import native_types
+from tutti._data.copy.where import Condition
+from tutti._data.drivers.warehouses.base import Warehouse
+from tutti._data.errors import DataError
+
+_ABANDONED_SECONDS = 7 * 86_400
+
+
+def staged_name(index: int) -> str:
+    """Of a column. It cannot collide with a name in `copy.where`."""
+    return f"tutti_{index}"
+
+
+@dataclasses.dataclass(frozen=True)
+class Change:
+    columns: list[Column]  # Empty if there are no rows.
+    source: str  # A query of the typed rows, with staged names.
+    replaces: bool
+    key: list[int]
+    where: Condition | None
+
+    @property
+    def condition(self) -> str:
+        return self.where.text if self.where else "TRUE"
+
+    @property
+    def values(self) -> Sequence[Any]:
+        return self.where.values if self.where else ()
+
+
+class StagedTable(Table):
+    database: Warehouse
+
+    SYNONYMS: ClassVar[dict[str, str]] = {}  # For `native_types.column_of`.
+    PARSERS: ClassVar[dict[str, str]] = {}  # For the types that no cast reads from text.
+    TABLE_OPTIONS = ""
+    HAS_GENERIC_LOADER = False  # Whether that can stand in if no staging table can be created.
+    IS_STAGED = COMPARES_NEWEST = True
+
+    @abc.abstractmethod
+    def has_schema(self) -> bool: ...
+
+    def staging_tables(self) -> list[str]:
+        """The names of all in the target's schema, unless the warehouse drops them itself."""
+        return []
+
+    # -- definitions ----
+
+    @classmethod
+    def column_of(cls, name: str, native: str, comment: str | None = None, **fields: Any) -> Column:
+        column = native_types.column_of(name, native, cls.SYNONYMS)
+        return dataclasses.replace(column, is_untyped=column.type == "text" and comment == UNTYPED_COMMENT, **fields)
+
+    @property
+    def schema(self) -> str:
+        return self.name.rpartition(".")[0]
+
+    def sibling(self, name: str) -> str:
+        return self.database.quote_name(f"{self.schema}.{name}".removeprefix("."))
+
+    def missing_schema(self) -> str:
+        return self.schema if self.schema and not self.has_schema() else ""
+
+    def create_schema(self) -> None:
+        if schema := self.missing_schema():
+            self.database.all_rows(f"CREATE SCHEMA IF NOT EXISTS {self.database.quote_name(schema)}")
+            print(f"created the schema {schema}")
+
+    def prepare_new(self, rows: Rows) -> Rows:
+        return with_decimal_digits(rows, 38, 37)
+
+    def type_name(self, column: Column) -> str:
+        return f"DECIMAL({column.precision}, {column.scale})" if column.type == "decimal" else self.TYPES.get(column.type, self.TYPES["text"])
+
+    def definition(self, column: Column, *, is_key: bool = False) -> str:
+        comment = f" COMMENT '{UNTYPED_COMMENT}'" if column.is_untyped else ""
+        return f"{self.database.quote_identifier(column.name)} {self.type_name(column)}{comment}"
+
+    def table_options(self, key: list[Column]) -> str:
+        return self.TABLE_OPTIONS
+
+    def create(self, columns: list[Column], key: list[int]) -> None:
+        definitions = ", ".join(self.definition(column, is_key=index in key) for index, column in enumerate(columns))
+        self._define(f"CREATE TABLE {self.quoted_name} ({definitions}) {self.table_options([columns[index] for index in key])}", columns[0])
+
+    def add(self, column: Column) -> None:
+        self._define(f"ALTER TABLE {self.quoted_name} ADD COLUMN {self.definition(column)}", column)
+
+    def _define(self, statement: str, column: Column) -> None:
+        """Nothing locks the table, so the loser of two parallel loads has to plan again."""
+        try:
+            with self.database.translated_errors():
+                self.database.all_rows(statement)
+        except DataError as error:
+            if column.name.lower() in (other.name.lower() for other in self.columns() or ()):
+                raise DataError(f"another load has defined the table {self.name} meanwhile: {error}", platform=True) from None
+            raise
+
+    def can_retype(self, old: Column, new: Column) -> bool:
+        return old.is_untyped and super().can_retype(old, new)
+
+    def retype(self, old: Column, new: Column) -> None:
+        """Replaces the empty column. It is renamed first, so that it can be restored if another load has filled it meanwhile."""
+        database, alter = self.database, f"ALTER TABLE {self.quoted_name}"
+        name, former = database.quote_identifier(old.name), f"tutti_untyped_{os.urandom(4).hex()}"
+        if new.type == "text":
+            database.all_rows(f"COMMENT ON COLUMN {self.quoted_name}.{name} IS ''")
+            return
+        database.all_rows(f"{alter} RENAME COLUMN {name} TO {former}")
+        if database.one_row(f"SELECT count({former}) FROM {self.quoted_name}")[0]:
+            database.all_rows(f"{alter} RENAME COLUMN {former} TO {name}")
+            raise DataError(f'another load has filled the column "{old.name}" of {self.name} meanwhile', platform=True)
+        self.add(new)
+        database.all_rows(f"{alter} DROP COLUMN {former}")
+
+    # -- staging ----
+
+    def write(self, rows: Rows, *, replaces: bool, key: list[int], where: Condition | None) -> None:
+        texts = self._as_texts(rows)
+        change = Change([], "", replaces, key, where)
+        if count := sum(map(len, texts.batches())):
+            staging = self.sibling(f"TUTTI_STAGING_{int(time.time())}_{os.urandom(6).hex().upper()}")
+            try:
+                with self.database.translated_errors():
+                    self.create_staging_table(staging, ", ".join(f"{column.name} {self.type_name(column)}" for column in texts.columns))
+            except DataError as error:
+                self._write_directly(rows, change, error)
+                return
+            self.load(texts, staging)
+            self._check_staged(rows, change, staging, count)
+            values = ", ".join(f"{self.parsed(column, f'r.{staged_name(index)}')} AS {staged_name(index)}"
+                               for index, column in enumerate(rows.columns))
+            change = dataclasses.replace(change, columns=rows.columns, source=f"SELECT {values} FROM {staging} AS r")
+        if not count and not replaces:
+            return
+        if self.database.capabilities.transactions:
+            self.publish(change)
+        else:
+            self.database.at_commit.append(lambda: self.publish(change))
+
+    def _write_directly(self, rows: Rows, change: Change, error: DataError) -> None:
+        """For a login that may write to the table, but not create one."""
+        if error.tutti_retryable:
+            raise error
+        if change.where or self.newest or not self.HAS_GENERIC_LOADER:
+            raise DataError(f"cannot create a staging table beside {self.name}: {error}")
+        print(f"warning: the rows are written one by one, because no staging table can be created beside {self.name}: {error}")
+
+        def write() -> None:
+            with self.database.publishing(atomic=False):
+                GenericTable(self.database, self.name).write(rows, replaces=change.replaces, key=change.key, where=None)
+
+        self.database.at_commit.append(write)
+
+    def _as_texts(self, rows: Rows) -> Rows:
+        """Checks all values. The last column has the row numbers."""
+        count = len(rows.columns)
+        batches = spool(Batch([*(self.staged_text(rows, batch, index) for index in range(count)), to_text(pa.array(batch.row_numbers, pa.int64()))],
+                              batch.row_numbers) for batch in (rows.batches() if count else ()))
+        return dataclasses.replace(rows, columns=[Column(staged_name(index), "text") for index in range(count + 1)], batches=batches)
+
+    def staged_text(self, rows: Rows, batch: Batch, index: int) -> Array:
+        column, cells = rows.columns[index], text(rows, batch, index)
+        if native_types.is_nested(column):
+            rows.reject(batch, index, pc.is_valid(cells), f"cannot be loaded into the type {column.native_type}; load it into a text column, and "
+                        "convert that in a sql step")
+        if column.type in ("text", "json"):
+            return cells
+        if column.type == "binary":
+            return pc.utf8_slice_codeunits(cells, len("\\x"))
+        kind = arrow_type_of(column)
+        if (column.fraction_digits or 0) > 6 and pc.match_substring_regex(cells, r"\.\d{7}").true_count:
+            kind = pa.time64("ns") if column.type == "time" else pa.timestamp("ns", kind.tz)
+        cells = to_text(cast(rows, batch, index, kind))
+        if column.type == "float" and b"n" in data_bytes(cells):
+            return pc.replace_substring(pc.replace_substring(cells, "inf", "Infinity"), "nan", "NaN")
+        if column.type in ("date", "timestamp", "timestamptz"):
+            rows.reject(batch, index, pc.match_substring_regex(cells, r"^\d{5}|BC|inf"), "is outside the years 1 to 9999")
+        return cells
+
+    def parsed(self, column: Column, value: str) -> str:
+        """An expression for the typed value of staged text."""
+        if native_types.is_nested(column):
+            return "NULL"
+        if native_types.is_string(column):
+            return value
+        return self.PARSERS[column.type].format(value) if column.type in self.PARSERS else f"CAST({value} AS {column.native_type})"
+
+    def create_staging_table(self, staging: str, definitions: str) -> None:
+        self.database.all_rows(f"CREATE TABLE {staging} ({definitions}) {self.table_options([])}")
+        self.database.at_close.append(lambda: self.drop(staging))
+        with contextlib.suppress(DataError), self.database.translated_errors():  # They may belong to another user.
+            for name in self.staging_tables():
+                match = re.fullmatch(r"tutti_staging_(\d{10})_[0-9a-f]{12}", name.lower())
+                if match and int(match[1]) < time.time() - _ABANDONED_SECONDS:
+                    self.drop(self.sibling(name))
+
+    def drop(self, quoted_name: str) -> None:
+        self.database.all_rows(f"DROP TABLE IF EXISTS {quoted_name}")
+
+    def _check_staged(self, rows: Rows, change: Change, staging: str, count: int) -> None:
+        database = self.database
+        values = [f"{self.parsed(column, staged_name(index))} AS {database.quote_identifier(column.name)}"
+                  for index, column in enumerate(rows.columns)]
+        typed = (f"(SELECT {', '.join(values)}, CAST({staged_name(len(values))} AS BIGINT) AS tutti_row FROM {staging}) "
+                 f"AS {database.quote_identifier(self.name.rpartition('.')[2])}")
+        query = f"SELECT count(*), min(CASE WHEN {change.condition} THEN NULL ELSE tutti_row END) FROM {typed}"
+        staged, outside = database.one_row(query, change.values)
+        if staged != count:  # A client may have repeated a request.
+            raise DataError(f"the staging table has {staged:,} rows instead of {count:,}, so {self.name} is unchanged", retryable=True)
+        if change.where and outside is not None:
+            raise outside_error(rows, outside, change.where)
+        if change.key:
+            keys = self.column_list([rows.columns[index] for index in change.key])
+            for first, second in database.all_rows(f"SELECT min(tutti_row), max(tutti_row) FROM {typed} GROUP BY {keys} HAVING count(*) > 1 "
+                                                   "ORDER BY 1 LIMIT 1"):
+                raise self.same_key_error(rows.select(change.key), first, second)
+
+    # -- the change of the target ----
+
+    def publish(self, change: Change) -> None:
+        with self.database.publishing():
+            if not change.columns:
+                self.delete(change.where)
+            elif change.replaces:
+                self.replace(change)
+            else:
+                self.database.all_rows(self.merge_statement(change) if change.key else self.insert_statement(change))
+
+    def delete(self, where: Condition | None) -> None:
+        self.database.all_rows(f"DELETE FROM {self.quoted_name} WHERE {where.text if where else 'TRUE'}", where.values if where else ())
+
+    def replace(self, change: Change) -> None:
+        self.database.all_rows(f"MERGE INTO {self.quoted_name} USING ({change.source}) AS tutti_new ON FALSE WHEN NOT MATCHED THEN "
+                               f"{self.insert_clause(change)} WHEN NOT MATCHED BY SOURCE AND {change.condition} THEN DELETE", change.values)
+
+    def insert_statement(self, change: Change) -> str:
+        return f"INSERT INTO {self.quoted_name} ({self.column_list(change.columns)}) {change.source}"
+
+    def insert_clause(self, change: Change) -> str:
+        values = ", ".join(f"tutti_new.{staged_name(index)}" for index in range(len(change.columns)))
+        return f"INSERT ({self.column_list(change.columns)}) VALUES ({values})"
+
+    def same_key(self, change: Change) -> str:
+        return " AND ".join(f"{self.key_value(change.columns[index], 'tutti_old.')} = tutti_new.{staged_name(index)}" for index in change.key)
+
+    def is_newer(self, change: Change) -> str:
+        if self.newest is None:
+            return "TRUE"
+        old = self.ordered_value(self.newest, "tutti_old.")
+        return f"({old} IS NULL OR tutti_new.{staged_name(change.columns.index(self.newest))} >= {old})"
+
+    def merge_statement(self, change: Change) -> str:
+        assignments = ", ".join(f"{self.database.quote_identifier(column.name)} = tutti_new.{staged_name(index)}"
+                                for index, column in enumerate(change.columns) if index not in change.key)
+        update = f"WHEN MATCHED AND {self.is_newer(change)} THEN UPDATE SET {assignments} " if assignments else ""
+        return (f"MERGE INTO {self.quoted_name} AS tutti_old USING ({change.source}) AS tutti_new ON {self.same_key(change)} "
+                f"{update}WHEN NOT MATCHED THEN {self.insert_clause(change)}")

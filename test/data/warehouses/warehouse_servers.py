@@ -1,0 +1,174 @@
+"""Trino, and the emulators of Snowflake and BigQuery, on loopback. tools/dev/warehouses installs them."""
+
+import contextlib
+import http.server
+import json
+import os
+import subprocess
+import threading
+import urllib.request
+
+import psycopg2
+import snowflake.connector
+import trino
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import rsa
+from google.auth.credentials import AnonymousCredentials
+from google.cloud import bigquery
+from harness import ROOT, eventually, free_address
+from postgres_harness import Postgres
+from skips import missing_from_conda
+from warehouse_clients import WarehouseClient
+
+TRINO = ROOT / "build/trino/opt/trino-server"
+JAVA = [ROOT / "build/trino/bin/java", "-Xmx2g", "-XX:TieredStopAtLevel=1", "-XX:ReservedCodeCacheSize=400m", "-XX:+UseSerialGC", "-Xms1g",
+        "-Djdk.attach.allowAttachSelf=true", "-Duser.timezone=UTC", "-Dfile.encoding=UTF-8"]
+
+
+@contextlib.contextmanager
+def _running(command, folder, url, is_ready=lambda _: True):
+    def responds():
+        assert process.poll() is None, (folder / "log").read_text()[-5000:]
+        with contextlib.suppress(OSError):
+            try:
+                return is_ready(urllib.request.urlopen(url, timeout=10).read())
+            except urllib.error.HTTPError:
+                return is_ready(b"")
+
+    with (folder / "log").open("w") as log, subprocess.Popen(command, cwd=folder, stdout=log, stderr=log) as process:
+        try:
+            eventually(responds, 600)
+            yield
+        finally:
+            process.kill()
+
+
+def private_key():
+    key = rsa.generate_private_key(65537, 2048)
+    return key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()).decode()
+
+
+class TrinoClient(WarehouseClient):
+    SPELLINGS = ((r"(?<=, )'[\d-]{10} [\d:]{8}'", r"timestamp \g<0>"),)
+
+    def __init__(self, address):
+        super().__init__("trino", {"name": "dwh", "kind": "trino", "url": f"trino://etl@{address}/lake/shop", "options": {}})
+        self._link = trino.dbapi.connect(f"http://{address}", user="etl", catalog="lake", schema="shop")
+        self.fetch("create schema if not exists lake.shop")
+
+    def fetch(self, statement):
+        return self._link.cursor().execute(statement).fetchall()
+
+
+@contextlib.contextmanager
+def trino_server(folder):
+    """The catalog `lake` has Iceberg tables. The user `writer` cannot create tables."""
+    if not TRINO.exists():
+        missing_from_conda("Trino")
+    address = free_address()
+    rules = {"tables": [{"user": "writer", "privileges": ["SELECT", "INSERT", "DELETE", "UPDATE"]},
+                        {"privileges": ["SELECT", "INSERT", "DELETE", "UPDATE", "OWNERSHIP", "GRANT_SELECT"]}]}
+    files = {"config.properties": f"node.environment=test node.bind-ip=127.0.0.1 node.internal-address=127.0.0.1 discovery.uri=http://{address} "
+                                  f"http-server.http.port={address.partition(':')[2]} http-server.log.enabled=false web-ui.enabled=false "
+                                  "task.concurrency=1 query.min-expire-age=1m",
+             "access-control.properties": "access-control.name=file security.config-file=etc/rules.json",
+             "rules.json": json.dumps(rules),
+             "catalog/lake.properties": "connector.name=iceberg iceberg.catalog.type=TESTING_FILE_METASTORE "
+                                        f"hive.metastore.catalog.dir=file://{folder}/lake iceberg.extended-statistics.enabled=false",
+             "catalog/memory.properties": "connector.name=memory"}
+    for name in ("etc/catalog", "plugin", "lake"):
+        (folder / name).mkdir(parents=True)
+    for name, content in files.items():
+        (folder / "etc" / name).write_text(content.replace(" ", "\n"))
+    for name in ("iceberg", "memory"):  # Loading all plugins takes minutes.
+        (folder / "plugin" / name).symlink_to(TRINO / "plugin" / name)
+    command = [*JAVA, "-Dconfig=etc/config.properties", "-cp", f"{TRINO}/lib/*", "io.trino.server.TrinoServer"]
+    with _running(command, folder, f"http://{address}/v1/info", lambda body: b'"starting":false' in body):
+        client = TrinoClient(address)
+
+        def has_worker():
+            with contextlib.suppress(trino.exceptions.TrinoQueryError):
+                return client.fetch("create table if not exists ready as select 1 as n")
+
+        eventually(has_worker)
+        yield client
+
+
+class SnowflakeClient(WarehouseClient):
+    def __init__(self, address):
+        options = {"private_key": private_key(), "host": "127.0.0.1", "port": int(address.partition(":")[2]), "protocol": "http"}
+        super().__init__("snowflake", {"name": "dwh", "kind": "snowflake", "url": "snowflake://etl@acme/dwh/shop", "options": options})
+        os.environ["SNOWFLAKE_DISABLE_PLATFORM_DETECTION"] = "true"
+        self.link = snowflake.connector.connect(user="etl", account="acme", database="dwh", schema="shop", **options,
+                                                session_parameters={"CLIENT_TELEMETRY_ENABLED": False})
+
+    def fetch(self, statement):
+        return self.link.cursor().execute(statement).fetchall()
+
+
+@contextlib.contextmanager
+def snowflake_server(folder):
+    address = free_address()
+    command = [ROOT / "build/fakesnow/bin/uvicorn", "fakesnow.server:app", "--host", "127.0.0.1", "--port", address.partition(":")[2]]
+    with _running(command, folder, f"http://{address}/"):
+        client = SnowflakeClient(address)
+        with contextlib.closing(client.link):
+            yield client
+
+
+class BigqueryClient(WarehouseClient):
+    SPELLINGS = ((r"varchar(\(\d+\))?", "string"), ("timestamp null", "datetime"), (r"update \w+ set \w+ = '\w+'$", r"\g<0> where true"))
+
+    def __init__(self, address, token_uri):
+        key = {"project_id": "acme", "client_email": "etl@example.com", "private_key": private_key(), "token_uri": token_uri}
+        super().__init__("bigquery", {"name": "dwh", "kind": "bigquery", "url": "bigquery://acme/shop",
+                                      "options": {"credentials": json.dumps(key), "endpoint": f"http://{address}"}})
+        self._link = bigquery.Client("acme", AnonymousCredentials(), client_options={"api_endpoint": f"http://{address}"},
+                                     default_query_job_config=bigquery.QueryJobConfig(default_dataset="acme.shop"))
+        self._link.create_dataset("shop")
+
+    def fetch(self, statement):
+        return [row.values() for row in self._link.query_and_wait(statement, retry=None, job_retry=None)]
+
+
+class _Tokens(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.send_response_only(200)
+        self.end_headers()
+        self.wfile.write(b'{"access_token": "test", "expires_in": 3600}')
+
+
+@contextlib.contextmanager
+def bigquery_server(folder):
+    address = free_address()
+    command = [ROOT / "build/bqemulator/bin/bqemulator", "start", "--rest-port", address.partition(":")[2], "--grpc-port", "0", "--project", "acme"]
+    with _running(command, folder, f"http://{address}/"), http.server.HTTPServer(("127.0.0.1", 0), _Tokens) as tokens:
+        threading.Thread(target=tokens.serve_forever, daemon=True).start()
+        try:
+            yield BigqueryClient(address, f"http://127.0.0.1:{tokens.server_port}/token")
+        finally:
+            tokens.shutdown()
+
+
+class RedshiftClient(WarehouseClient):
+    def __init__(self, server):
+        super().__init__("redshift", {"name": "dwh", "kind": "redshift", "url": server.url.replace("postgresql", "redshift", 1),
+                                      "options": {"password": server.password, "sslmode": "disable"}})
+        self._link = psycopg2.connect(server.url, password=server.password)
+        self._link.autocommit = True
+
+    def fetch(self, statement):
+        cursor = self._link.cursor()
+        cursor.execute(statement)
+        return cursor.fetchall() if cursor.description else []
+
+
+@contextlib.contextmanager
+def redshift_server(_folder):
+    """PostgreSQL runs the same statements through Redshift's dialect. It cannot show what Redshift lacks."""
+    server = Postgres()
+    try:
+        yield RedshiftClient(server)
+    finally:
+        server.stop()
