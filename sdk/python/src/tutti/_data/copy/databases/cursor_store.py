@@ -51,7 +51,7 @@ class CursorStore:
             return None
         query = f"SELECT target_table FROM {self._table.quoted_name} WHERE cursor_name = {database.placeholder(1)}"
         for (name,) in list(database.execute(query, [cursor_name]).rows):
-            if name.lower() == self._target.lower() or open_table(database, prefix + name).columns() is None:
+            if name != self._target and (name.lower() == self._target.lower() or open_table(database, prefix + name).columns() is None):
                 target = open_table(database, prefix + self._target)
                 return name if target.columns() and database.one_row(f"SELECT count(*) FROM {target.quoted_name}")[0] else None
         return None
