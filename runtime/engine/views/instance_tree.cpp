@@ -8,9 +8,14 @@ namespace tutti::engine::views {
 
 namespace {
 
-/// The topmost instance above a subworkflow, or the instance itself. Nothing if it does not exist.
+/// The topmost instance above a subworkflow or an iteration. Nothing if it does not exist.
 result<std::optional<model::blob_scope>> root_instance_of(const shard_reader& from,
-                                                          const model::blob_scope& instance) {
+                                                          model::blob_scope instance) {
+  if (is_inline(instance.workflow_id))
+    if (const auto loop = TUTTI_TRY(read_loop_view(from, instance.workflow_id))) {
+      const auto outermost = defining_step(loop->spec);
+      instance = {outermost.workflow_id, outermost.instance_id};
+    }
   const auto run = instance_entity(instance.workflow_id, instance.instance_id, 1);
   const auto spec = TUTTI_TRY(load_run_spec(run, from.of(run)));
   if (!spec)
