@@ -1,7 +1,7 @@
 import './results.css';
 import type { UseQueryResult } from '@tanstack/react-query';
 import { useState, type ReactNode } from 'react';
-import type { StepFile, StepFiles } from '../../api/types';
+import type { ProjectFiles, StepFile, StepFiles } from '../../api/types';
 import { bytes } from '../../lib/format';
 import { Panel } from '../../ui/Panel';
 import { ShowMore, useLimit } from '../../ui/ShowMore';
@@ -51,7 +51,9 @@ function Links({ links, showsSteps }: { links: StepFile[]; showsSteps: boolean }
   );
 }
 
-function Files({ files, stepHref }: { files: StepFile[]; stepHref?: StepHref }) {
+type Download = Pick<StepFile, 'name' | 'size' | 'url'> & { step_id?: string };
+
+function Files({ files, stepHref }: { files: Download[]; stepHref?: StepHref }) {
   const limit = useLimit(20);
   return (
     <div className="result">
@@ -73,7 +75,7 @@ function Files({ files, stepHref }: { files: StepFile[]; stepHref?: StepHref }) 
               </td>
               {stepHref && (
                 <td>
-                  <a href={stepHref(step_id)}>{step_id}</a>
+                  {step_id ? <a href={stepHref(step_id)}>{step_id}</a> : 'Project copy'}
                 </td>
               )}
               <td className="num">{bytes(size)}</td>
@@ -88,6 +90,8 @@ function Files({ files, stepHref }: { files: StepFile[]; stepHref?: StepHref }) 
 
 interface Props {
   query: UseQueryResult<StepFiles>;
+  /** What the Python steps of a run have written into their copy of the project. */
+  project?: UseQueryResult<ProjectFiles>;
   tables: View[];
   /** Given if the results are of several steps. */
   stepHref?: StepHref;
@@ -95,11 +99,12 @@ interface Props {
   empty?: ReactNode;
 }
 
-export function Results({ query, tables, stepHref, empty }: Props) {
+export function Results({ query, project, tables, stepHref, empty }: Props) {
   const limit = useLimit(20);
   const files = query.data?.files ?? [];
   const links = files.filter(({ link = '' }) => /^https?:\/\//i.test(link));
-  const downloads = files.filter(({ url }) => url);
+  const downloads = [...files.filter(({ url }) => url), ...(project?.data?.files ?? [])];
+  const failed = [query, project].find((one) => one?.error);
   // A dbt step also attaches its table as Markdown, under the same title.
   const repeatsTable = ({ step_id, name }: StepFile) =>
     tables.some(({ step, title }) => step === step_id && `${title}.md` === name);
@@ -113,12 +118,12 @@ export function Results({ query, tables, stepHref, empty }: Props) {
   const views = [...documents, ...tables];
   // The order depends on the files, and a section decides when it first appears whether it is open.
   if (query.isLoading) return null;
-  if (!views.length && !files.length && !query.error) return empty;
+  if (!views.length && !files.length && !downloads.length && !failed) return project?.isLoading ? null : empty;
   return (
     <Panel title="Results" className="results">
-      {query.error && (
+      {failed?.error && (
         <div className="pad">
-          <ErrorNote error={query.error} retry={() => void query.refetch()} />
+          <ErrorNote error={failed.error} retry={() => void failed.refetch()} />
         </div>
       )}
       {links.length > 0 && <Links links={links} showsSteps={!!stepHref} />}

@@ -32,6 +32,10 @@ export function RunResults({ place, run }: RunView) {
     finished.length > 0 && `${runPath(run)}/files`,
     `${run.status} ${finished.length}`,
   );
+  const project = useAtState(
+    finished.some((step) => /^python$/i.test(step.type)) && `${runPath(run)}/project-files`,
+    `${run.status} ${finished.length}`,
+  );
   const tables = finished.filter(hasTable).map((step) => ({
     step: step.step_id,
     title: isDbt(step) ? 'dbt results' : 'Preview',
@@ -40,6 +44,7 @@ export function RunResults({ place, run }: RunView) {
   return (
     <Results
       query={files}
+ project={project}
       tables={tables}
       empty={
         <Empty title="No results">
