@@ -9,6 +9,7 @@ import pytest
 from harness import BIN
 
 import tutti
+from tutti._api import location
 from tutti._runtime import run_warnings, runner
 from tutti.errors import DefinitionWarning
 
@@ -30,6 +31,26 @@ def test_a_skip_does_not_reach_an_unrelated_call(project, first, is_ordered):
     steps = steps_of(project(f"{ONE}{first}\ndef main() -> None:\n    first()\n    one()",
                              {"late.py": "import tutti\ndef check(): raise tutti.Skip"}))
     assert ("one" in steps["first"].get("transition", {}).get("successors", ())) == is_ordered
+
+
+@pytest.mark.parametrize(("top", "late"), [("import sensors_lib", "sensors_lib.check()"), ("from sensors_lib import check", "check()"),
+                                           ("", "import sensors_lib.checks as checks; checks.check()")])
+def test_the_skip_of_a_library_does_not_reach_an_unrelated_call(project, tmp_path, monkeypatch, top, late):
+    (library := tmp_path / "site/sensors_lib").mkdir(parents=True)
+    (library / "__init__.py").write_text("from .checks import check")
+    (library / "checks.py").write_text("from tutti import Skip\ndef check(): raise Skip")
+    monkeypatch.syspath_prepend(library.parent)
+    monkeypatch.setattr(location, "_LIBRARIES", (*location._LIBRARIES, f"{library.parent}/"))
+    steps = steps_of(project(f"{top}\n{ONE}@tutti.step\ndef first() -> int: {late}\ndef main() -> None:\n    first()\n    one()"))
+    for name in ("sensors_lib", "sensors_lib.checks"):
+        sys.modules.pop(name, None)
+    assert "transition" not in steps["first"]
+
+
+def test_an_unforeseen_skip_has_a_warning(node, project):
+    run = node.start(project(ONE + "@tutti.step\ndef first() -> int: raise eval('tutti.Sk' + 'ip')\ndef main() -> None:\n    first()\n    one()"))
+    run.wait()
+    assert [warning["reason"] for warning in run.warnings()] == ["call_order"]
 
 
 @pytest.mark.parametrize("decorator", ["worker('Score')", "step(image='model')", "step(labels={'pool': 'gpu'})"])

@@ -8,9 +8,10 @@ from pathlib import Path
 
 import pytest
 from file_programs import compare, download
-from harness import BIN, PATIENCE
+from harness import BIN, PATIENCE, eventually
 from projects import BOTH_MODES
 
+import tutti
 from tutti._cli.files import target_path
 from tutti._cli.main import main
 from tutti._compile.definition import compile_workflow
@@ -45,7 +46,7 @@ def test_generated_files(node, project, tmp_path, seed, dynamic):
 
 
 @BOTH_MODES
-def test_only_lasting_and_lost_files_have_warnings(node, project, tmp_path, dynamic):
+def test_only_state_and_lost_files_have_warnings(node, project, tmp_path, dynamic):
     source = STEPS + """
 @tutti.step
 def misc():
@@ -73,7 +74,7 @@ def main():
     return found
 """
     assert (run := node.start(project(source, edition=2, dynamic=dynamic))).result(PATIENCE) == "xy  - - - -"
-    for text in ("run has changed history, report, sales.db only", "each changed other,", "get server.key,", "get .aws/config,", "get token,"):
+    for text in ("run has changed history, sales.db only", "each changed other,", "get server.key,", "get .aws/config,", "get token,"):
         assert text in warnings_of(run)
     assert len(run.warnings()) == 5
     assert set(download(node, run, tmp_path / "saved")) == {"declared", "history", "journal", "native", "other", "raw", "report", "sales.db", "same"}
@@ -272,34 +273,112 @@ def test_a_download_stays_in_its_directory(tmp_path, name):
 
 
 @BOTH_MODES
-def test_a_shell_step_does_not_miss_a_file_silently(node, project, dynamic):
+def test_other_step_types_get_the_files(node, project, tmp_path, dynamic):
+    source = STEPS + f"""
+def cat(names):
+    return tutti.shell(f"echo $(cat {{names}}) >> {{OUT}}/seen", retries=0)
+@tutti.step
+def note():
+    write.function(str(OUT / "hook"), read.function("f"))
+@tutti.workflow(id="reader_{dynamic}", edition=2, dynamic=False)
+def child():
+    for _ in tutti.each([1]):
+        cat("f d/*")()
+def main(names: list[str]):
+    write.options(on_success=[note, tutti.shell(f"cat f > {{OUT}}/shell_hook")])("f", "1")
+    cat("f")()
+    for name in names:
+        cat("f")()
+        write("f", name)
+    for name in tutti.each(names):
+        write(f"d/{{name}}", name)
+    child()
+    tutti.shell("echo made > out", output_files=["out"]).named("make")()
+    cat("f d/a")(input_files={{"f": "make/out"}})
+    return read.options(params={{"input_files": {{"in": "make/out"}}}})("in")
+"""
+    run = node.start(project(source, edition=2, dynamic=dynamic, fail_on_warning=True), names=["a", "b"])
+    assert run.result(PATIENCE) == "made\n"
+    assert (tmp_path / "out/seen").read_text().splitlines() == ["1", "1", "a", "bab", "made a"]
+    assert all((tmp_path / "out" / name).read_text() in ("1", "a", "b") for name in ("hook", "shell_hook"))
+
+
+def test_a_hook_and_the_list_have_the_files_of_a_failed_loop(node, project, tmp_path):
+    source = STEPS + """
+@tutti.workflow(edition=2, on_failure=tutti.shell(f"cat a b > {OUT}/new; mv {OUT}/new {OUT}/seen"))
+def failing():
+    for name in tutti.each(["a", "b"]):
+        write(name, name)
+        write(f"{name}/below_a_file")
+def main():
+    failing()
+"""
+    assert (run := node.start(project(source, edition=2))).wait(PATIENCE) == "FAILED"
+    assert download(node, run, tmp_path / "saved") == ["a", "b"]
+    eventually((tmp_path / "out/seen").exists)
+    assert (tmp_path / "out/seen").read_text() == "ab"
+
+
+@BOTH_MODES
+def test_the_key_of_a_cached_shell_step_has_the_content_of_the_files(node, project, tmp_path, dynamic):
     source = STEPS + """
 def main():
-    write.named("first").options(output_files=["declared"])("declared")
-    tutti.shell("true")()
-    for name in tutti.each(["f"]):
-        write(name)
-    tutti.shell("cat f || true")()
-    read("f")
+    write.options(output_files=["f"])("f", read(str(OUT / "text")))
+    write("g", read("f"))
+    tutti.shell(f"cat g in >> {OUT}/computed", cache=True)(input_files={"in": "write/f"})
 """
-    (run := node.start(project(source, edition=2, dynamic=dynamic))).result(PATIENCE)
-    assert len(run.warnings()) == 1
-    assert "not a Python step, so it does not get f as" in warnings_of(run)
+    workflow = project(source, edition=2, dynamic=dynamic)
+    for text in "aba":
+        (tmp_path / "out/text").write_text(text)
+        node.start(workflow).result(PATIENCE)
+    assert (tmp_path / "out/computed").read_text() == "aabb"
 
 
-def test_a_run_has_empty_directories_and_reports_a_replaced_project_file(node, project, tmp_path):
+def test_a_step_gets_no_files_of_an_unrelated_run(node, project):
+    (other := node.start(project(STEPS + "def main():\n    write.options(output_files=['f'])('f')", edition=2))).result(PATIENCE)
+    reader = tutti.shell("cat f", retries=0)
+
+    @tutti.workflow(edition=1)
+    def unrelated(state: str, source: str):
+        reader(tutti_files=state, input_files={"f": source})
+
+    for state, source, problem in ((other.outputs()["write"]["tutti_files"], "", "not part of this run"), ("x {};", "", "invalid tutti_files"),
+                                   (f"?{other.workflow_id}/1/end;", "", "not part of this run"),
+                                   ("", f"tutti-call:{other.workflow_id}/1/1/write/f", "no call of this run")):
+        with pytest.raises(RunFailed, match=problem):
+            node.start(unrelated, state=state, source=source).result(PATIENCE)
+
+
+def test_an_unknown_call_and_a_missing_repository_have_warnings(node, project):
+    source = "def main():\n    tutti.shell('true')(input_files={'f': 'nobody/f'})\n    raise OSError('fatal: not a git repository')"
+    (run := node.start(project(source, edition=2, dynamic=True))).wait(PATIENCE)
+    assert "shell does not get nobody/f from input_files" in warnings_of(run)
+    assert "has no .git" in warnings_of(run)
+
+
+@BOTH_MODES
+def test_a_file_is_state_if_the_run_looks_for_it_before_it_writes_it(node, project, tmp_path, dynamic):
     source = STEPS + """
 @tutti.step
 def look():
-    return os.listdir("out"), read.function("mark")
+    os.system("cat native")
+    return os.listdir("out"), read.function("mark"), Path("new[1]").exists()
+@tutti.step
+def finish() -> Path:
+    for name in ("mark", "native", "new[1]", "out/listed", "replaced"):
+        write.function(name)
+    os.system("echo > returned")
+    read.function(*os.listdir("out"), "replaced", "returned")
+    return Path("returned")
 def main():
-    write("mark", "new")
-    return look()
+    found = look()
+    finish()
+    return found
 """
-    workflow = project(source, {"mark": "old"}, edition=2)
+    workflow = project(source, dict.fromkeys(("mark", "native", "replaced"), "old"), edition=2, dynamic=dynamic)
     (tmp_path / "project/out/empty").mkdir(parents=True)
-    assert (run := node.start(workflow)).result(PATIENCE) == (["empty"], "new")
-    assert "run has changed mark only" in warnings_of(run)
+    assert (run := node.start(workflow)).result(PATIENCE) == (["empty"], "old", False)
+    assert "run has changed mark, native, new[1], out/listed only" in warnings_of(run)
 
 
 @pytest.mark.parametrize(("name", "cause"), [("data/a.csv", "leaves out ignored files"), ("b.csv", "root of the project, not in readers")])

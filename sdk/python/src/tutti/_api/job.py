@@ -49,6 +49,10 @@ class Job(Configurable, Generic[R_co]):
         tracer = active_tracer.get()
         self._created_at = tracer.note_created_job() if tracer else ""
 
+    def __repr__(self) -> str:
+        """The same in each trace of a workflow, because those compare the options of a call, which can have hooks."""
+        return f"<{self.type} step {self._name} {self._created_at or id(self)}>"
+
     def __call__(self, /, **inputs: Any) -> R_co:
         """Adds the step to the workflow, and returns its outputs or None.
 

@@ -9,6 +9,7 @@ from argparse import Namespace
 from typing import Any
 
 from tutti._cli.exit_codes import FAILED, UsageError
+from tutti._cli.files import project_files
 from tutti._cli.invocation import connect, show, wants_json
 from tutti._cli.sources import export_source
 from tutti._http.protocol import api_path
@@ -21,7 +22,7 @@ from tutti.client._param_text import ParamFile, ParamText
 from tutti.client._trials import start_trial
 from tutti.client.sync_client import Client
 from tutti.client.sync_run import Run
-from tutti.errors import StepNotFound
+from tutti.errors import StepNotFound, TuttiError
 
 _OUTAGE_SECONDS = 60  # A wait outlasts a restart of the server.
 
@@ -76,6 +77,9 @@ def main(options: Namespace) -> int:
         summary["status"] = status = run.wait() if options.wait or wants_json(options) else run.watch()
         run._operations.show_warnings(progress := client._connection.run(run._operations.get("progress")))
         summary |= {"warnings": progress["warnings"]} if "warnings" in progress else {}
+        with contextlib.suppress(TuttiError):  # The outcome matters more.
+            if not wants_json(options) and project_files(run):
+                notify(f"To save the files that the run has written: python -m tutti files {run.workflow_id} {run.instance_id} --download .")
         if status != "SUCCEEDED":
             failure = client._connection.run(run._operations.failure(status))
             show(options, summary | {"failed_steps": [{"step_id": step, "message": text} for step, text in failure.failures.items()]}, str(failure))

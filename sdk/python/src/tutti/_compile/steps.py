@@ -205,7 +205,7 @@ class StepWriter:
             plan |= self._entry.plan(node.target.function, own_module, "cache" in step)
             if self._entry.always is None and "imports" not in plan:
                 self._code.omitted.update(self._entry.missed_modules(self._entry.module, own_module))
-            watch = {"reread": node.reread, "follows_seed": node.follows_seed, "unkeyed_files": node.unkeyed_files,
+            watch = {"reread": node.reread, "follows_seed": node.follows_seed, "unkeyed_files": node.unkeyed_files, "no_skip": node.assumes_no_skip,
                      "unkeyed_clock": "cache" in step and bool(clock_default(node.target.function, [*node.args, *ignored_arguments(node.options)])),
                      "warnings": sorted(node.warnings | self._entry.missed_state(node.target.function))}
             plan |= {"watch": {name: value for name, value in watch.items() if value}} if any(watch.values()) else {}

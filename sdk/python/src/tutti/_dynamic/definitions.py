@@ -25,9 +25,11 @@ from tutti._compile.reads import Reads
 from tutti._compile.step_options import applies
 from tutti._compile.steps import Json, StepWriter
 from tutti._dynamic.closure import Closure
+from tutti._dynamic.fibers import current_lane
 from tutti._dynamic.generators import StartedCall
 from tutti._dynamic.identity import Origins
 from tutti._dynamic.values import SECRET_IN_ARGUMENT, ArgumentCodec
+from tutti._files.call_inputs import resolve_input_files
 from tutti._files.calls import state_for_call
 from tutti._files.wiring import Wiring
 from tutti._project.editions import Edition
@@ -93,9 +95,10 @@ class CallCompiler:
         hooks = list(hook_nodes(node.options, self._arguments, node.location, node))
         if len(nodes := lower([node, *hooks], list(self._arguments))) > 1 + len(hooks):
             raise EncodingError("only a Python step can take such an argument. Pass plain data, such as a dict or a dataclass")
-        code, files = CodeReferences(self.edition.runs_in_project), Wiring(nodes, self.edition.runs_in_project, state_for_call(node))
+        code, files = CodeReferences(self.edition.runs_in_project), Wiring(nodes, self.edition.runs_in_project, state_for_call())
         writer = StepWriter(Reads(assign_names(nodes, self._arguments)), self._defaults, code, files, self._entry, self.edition)
         (kind, step), *hook_steps = map(writer.write, nodes)
+        resolve_input_files(step, current_lane())
         node.args = {}
         modules = [self._module] if self._module else []
         if node.kind == "python":

@@ -61,13 +61,6 @@ def _files_digest(*paths: str) -> str:
     return files_digest(list(filter(os.path.exists, paths)))
 
 
-def _project_files(value: Any) -> Iterator[str]:
-    if isinstance(value, ProjectFile):
-        yield value
-    for item in value.values() if type(value) is dict else value if type(value) is list else ():
-        yield from _project_files(item)
-
-
 def _without_bundle_path(value: Any) -> Any:
     if isinstance(value, ProjectFile):
         return os.path.relpath(value, os.environ["TUTTI_BUNDLE"])
@@ -192,7 +185,7 @@ class Dispatcher:
                 warn("global_changed", message)
             identity, state = self._identify(node, target, values)
             code = _code_digest(node.function)[:8] if node.function and not state.closure else ""
-            code = _files_digest(*_project_files(values))[:8] if node.kind == "job" else code
+            code = _files_digest(*(item for item in objects_in(values) if isinstance(item, ProjectFile)))[:8] if node.kind == "job" else code
             event = Event("call", identity=identity, name=node.name[:80], code=code, line=text_digest(site.text)[:8])
             reads_uuid = node.kind == "workflow" and self._globals.reach(node.function).reads_uuid
             operation = self.scheduler.start_call(event, site, lambda: self._compiler.compile(node, values, state), reads_uuid)

@@ -12,10 +12,11 @@ from tutti._api.endings import Skip
 from tutti._dynamic.child_skips import result_step
 from tutti._dynamic.closure import Closure
 from tutti._dynamic.exits import reject, uncatchable
-from tutti._dynamic.fibers import current_fiber
+from tutti._dynamic.fibers import current_fiber, current_lane
 from tutti._dynamic.scheduler import Operation
 from tutti._dynamic.server import Json
 from tutti._dynamic.values import ResultCodec
+from tutti._files.call_inputs import id_of_call, note_finished_call
 from tutti._files.calls import take_changes
 from tutti._runtime.call import BYTES, CHANGES_OUTPUT, CacheKeyError
 from tutti._runtime.exceptions import EXCEPTION_OUTPUT, load_exception
@@ -24,6 +25,7 @@ from tutti._values.codec import Codec, build_record
 from tutti._values.exact import EXACT
 from tutti._values.params import from_param
 from tutti._values.schema import NONE
+from tutti._values.trees import masked_error
 from tutti.errors import CallFailed, EncodingError
 
 _LOCATION_SUFFIX = re.compile(r" \([^()]+:\d+ in \S+\)$")
@@ -57,6 +59,7 @@ class Call:
         self.node = node
         self.operation = operation
         self.is_checked = False  # The workflow function has asked for the outcome, or canceled the call.
+        self._id = id_of_call(node)
         self._trusted = codec
         self._take_generators = take_generators
         self._has_effects = True
@@ -69,6 +72,7 @@ class Call:
             return
         outputs = self.operation.outcome.get("outputs") or {}
         with uncatchable(f"finish the call of {self.node.name}"):
+            note_finished_call(self._id, self.operation.outcome, current_lane())
             take_changes(self.node.kind, self.operation.outcome, current_fiber.get())
             if self._take_generators:
                 self._take_generators(outputs)
@@ -96,7 +100,7 @@ class Call:
         names = node.schema.names if node.kind == "job" else ("value",)
         for name in (*names, EXACT):
             if name in outcome.get("masked", ()):
-                raise EncodingError(f"the output {name} contains a secret, which was replaced by ***")
+                raise masked_error(f"the output {name}")
             if name not in outputs and name != EXACT:
                 raise EncodingError(f"the step did not report the output {name}")
         codec = self._trusted if node.kind in ("python", "workflow") else Codec(self._trusted.store)

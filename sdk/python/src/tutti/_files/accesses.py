@@ -5,10 +5,18 @@ from __future__ import annotations
 import contextlib
 import functools
 import gc
+import genericpath
+import glob
 import io
 import os
+import pathlib
 import sys
+from collections.abc import Callable
 from typing import Any
+
+from tutti._api.location import is_user_file
+from tutti._files.searches import SEARCH_EVENTS, searched_pattern, searching_file
+from tutti._files.sought import Sought
 
 _EVENTS = frozenset({"open", "os.mkdir"})
 
@@ -16,7 +24,11 @@ _EVENTS = frozenset({"open", "os.mkdir"})
 class Accesses:
     """Only the latest instance observes."""
 
-    def __init__(self, root: str, start_name: str) -> None:
+    def __init__(self, root: str, start_name: str, is_as_pushed: Callable[[str], bool]) -> None:
+        self.root = root
+        self.sought = Sought()  # Has no search of this step, which may have come after a write.
+        self.searched = Sought()
+        self._is_as_pushed = is_as_pushed
         self.opened: dict[str, bool] = {}  # Whether the first access to each name has used its earlier content.
         self.relative: set[str] = set()  # The entries that the code has reached by a relative path.
         self._prefix = os.path.join(root, "")
@@ -37,6 +49,16 @@ class Accesses:
             if flags is not None:
                 self.opened.setdefault(name, not flags & (os.O_TRUNC | os.O_EXCL))
                 self._has_writes |= bool(flags & (os.O_WRONLY | os.O_RDWR))
+                needs_content = flags & os.O_APPEND or not flags & (os.O_TRUNC | os.O_EXCL | os.O_WRONLY)
+                if (needs_content or name in self.searched) and self._is_unwritten(absolute):
+                    self.sought.add(glob.escape(name))
+
+    def _is_unwritten(self, path: str) -> bool:
+        return not os.path.lexists(path) or (os.path.isfile(path) and self._is_as_pushed(path))
+
+    def note_missing(self, path: str) -> None:
+        if (absolute := os.path.abspath(path)).startswith(self._prefix):
+            self.sought.add(glob.escape(absolute.removeprefix(self._prefix)))
 
     def flush(self) -> None:
         """Python flushes the files that are still open only when it exits."""
@@ -50,6 +72,20 @@ class Accesses:
                         file.flush()
 
 
+def _observed_test(test: Callable[..., bool], observers: list[Accesses]) -> Callable[..., bool]:
+    """A test for a file raises no audit event."""
+
+    @functools.wraps(test)
+    def observed(path: Any, **options: Any) -> bool:
+        if not (is_found := test(path, **options)):
+            with contextlib.suppress(TypeError, ValueError, OSError):
+                if is_user_file(sys._getframe(1).f_code.co_filename):
+                    observers[0].note_missing(os.fsdecode(path))
+        return is_found
+
+    return observed
+
+
 @functools.cache  # An audit hook cannot be removed.
 def _observers() -> list[Accesses]:
     observers: list[Accesses] = []
@@ -58,8 +94,16 @@ def _observers() -> list[Accesses]:
         if event in _EVENTS and observers:
             with contextlib.suppress(TypeError, OSError):  # It is a descriptor, or the current directory is gone.
                 observers[0].note(os.fsdecode(args[0]), args[2] if event == "open" else None)
+        elif event in SEARCH_EVENTS and observers and (source := searching_file(event, sys._getframe().f_back)) and is_user_file(source):
+            with contextlib.suppress(TypeError, OSError):
+                observers[0].searched.add(searched_pattern(observers[0].root, event, args))
 
     sys.addaudithook(audit)
+    for name in ("exists", "is_file"):
+        setattr(pathlib.Path, name, _observed_test(getattr(pathlib.Path, name), observers))
+    for name in ("exists", "isfile"):
+        setattr(os.path, name, test := _observed_test(getattr(os.path, name), observers))
+        setattr(genericpath, name, test)  # Pickle looks for it there.
     return observers
 
 

@@ -10,20 +10,16 @@ from tutti._files.accesses import open_paths
 from tutti._files.changes import Changes, merged
 from tutti._files.lookup import changes_of_child, output_of
 from tutti._files.step import StepFiles, warn_about_conflicts
-from tutti._files.wiring import misses_files
 from tutti._runtime.run_warnings import warn
-from tutti._trace.graph import Node
 from tutti._values.project_copy import ProjectCopy
 
 _writers: dict[str, Any] = {}  # The iteration that has last written each file.
 
 
-def state_for_call(node: Node) -> str:
+def state_for_call() -> str:
     if not (files := StepFiles.current):
         return "|"
     files.capture(files.server)
-    if misses_files(node):  # The `input_files` of a call cannot name another call.
-        files.warn_about_other_type(with_declared="input_files" in node.args)
     return state.entered(files.saved_state(files.server))
 
 

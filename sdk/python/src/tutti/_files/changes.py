@@ -15,7 +15,9 @@ _NAMED_MAX = 4
 
 
 class Change(NamedTuple):
-    """Stored as a JSON object without its defaults. `lost` is a file that cannot travel, and `read` only marks an earlier change."""
+    """Stored as a JSON object without its defaults. `lost` is a file that cannot travel.
+
+    `read` is no change: a step has looked for files that the run had not written. Its name is a slash and a glob pattern."""
 
     kind: Literal["file", "directory", "link", "deleted", "lost", "read"]
     blob: BlobRef | None = None
@@ -25,7 +27,7 @@ class Change(NamedTuple):
     mtime_ns: int = 0
     replaces: str = ""  # The `content` that its step has started with.
     is_pushed: bool = False  # The project has this name.
-    is_read: bool = False  # By a later step.
+    was_sought: bool = False  # Before the run first wrote it.
     is_update: bool = False  # Its step has read the earlier content, or appended to it.
     is_database: bool = False
     is_declared: bool = False  # In `output_files`.
@@ -50,12 +52,11 @@ def merge(changes: Changes, later: Changes) -> list[str]:
     for name, new in later.items():
         if (old := changes.get(name)) is None or old.kind == "read":
             changes[name] = new
-        elif new.kind == "read":
-            changes[name] = old._replace(is_read=old.is_read or old.content == new.replaces)
         else:
             if new.replaces != old.content and (new.content != old.content or new.is_update) and not new.is_log:
                 conflicts.append(name)
-            changes[name] = new._replace(replaces=old.replaces, is_update=old.is_update, is_declared=old.is_declared or new.is_declared)
+            changes[name] = new._replace(replaces=old.replaces, is_update=old.is_update, was_sought=old.was_sought,
+                                         is_declared=old.is_declared or new.is_declared)
     return conflicts
 
 
@@ -91,15 +92,13 @@ def drop_excess(earlier: Changes, changes: Changes) -> list[str]:
     return dropped
 
 
-def lasting_names(changes: Changes) -> list[str]:
-    """The changes that are more than a way from one step to another: results, and what the next plain call would continue with."""
+def state_names(changes: Changes) -> list[str]:
+    """The changes that a second plain call would continue with. A database counts, because its reads cannot be observed."""
 
-    def is_lasting(change: Change) -> bool:
-        if change.kind != "file":
-            return change.kind == "deleted" and change.is_pushed
-        return not change.is_read or change.is_update or change.is_database or change.is_pushed
+    def is_state(change: Change) -> bool:
+        return change.was_sought or change.is_database if change.kind == "file" else change.kind == "deleted" and change.is_pushed
 
-    return [name for name, change in changes.items() if is_lasting(change) and not (change.is_declared or change.is_log or name.endswith(".log"))]
+    return [name for name, change in changes.items() if is_state(change) and not (change.is_declared or change.is_log or name.endswith(".log"))]
 
 
 def listed(names: Iterable[str]) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import glob
 import os
 import shutil
 import stat
@@ -23,7 +24,7 @@ class Directory:
     def __init__(self, project: ProjectCopy) -> None:
         self.root, self.start = project.root, project.start
         self._project = project
-        self.accesses = Accesses(self.root, project.start_name)
+        self.accesses = Accesses(self.root, project.start_name, project.is_as_pushed)
         self.accesses.relative.update(os.listdir(self.root), (f"{project.start_name}/{name}" for name in os.listdir(self.start)))
         self._known = dict(self._scan())
 
@@ -45,6 +46,7 @@ class Directory:
 
     def apply(self, changes: Changes, store: BlobStore) -> None:
         """Writes through no link, and replaces no input file."""
+        self.accesses.sought.add_marks(changes)
         names = sorted(name for name, change in changes.items() if change.kind != "read" and not self._project.is_input(name))
         for name in filter(self._is_inside, reversed(names)):
             self._clear(name, changes[name])
@@ -85,14 +87,18 @@ class Directory:
                 os.utime(f"{self.root}/{name}", ns=(0, change.mtime_ns - 1))
             self._known[name] = os.lstat(f"{self.root}/{name}")
 
-    def collect(self, earlier: Changes) -> Changes:
+    def collect(self, earlier: Changes) -> tuple[Changes, list[str]]:
         """The changes since the last call, without their blobs, and which files of `earlier` were read."""
+        read, sought = [], self.accesses.sought
         known, self._known = self._known, dict(self._scan())
         changes, logs = dict.fromkeys(sorted(known.keys() - self._known.keys()), Change("deleted")), log_paths()
         for name, status in self._known.items():
+            is_accessed = name in known and stat.S_ISREG(status.st_mode) and status.st_ino == known[name].st_ino \
+                and status.st_atime_ns != known[name].st_atime_ns
+            if is_accessed and name not in earlier and name not in self.accesses.opened:  # Native code has read it.
+                sought.add(glob.escape(name))
             if name in known and _version(known[name]) == _version(status):
-                if name in earlier and earlier[name].blob and (status.st_atime_ns != known[name].st_atime_ns or name in self.accesses.opened):
-                    changes[name] = Change("read")
+                read += [name] if name in earlier and (is_accessed or name in self.accesses.opened) else []
             elif stat.S_ISDIR(status.st_mode):
                 changes[name] = Change("directory")
             elif stat.S_ISLNK(status.st_mode):
@@ -100,6 +106,7 @@ class Directory:
             elif stat.S_ISREG(status.st_mode) and not self._project.is_restored(name):
                 changes[name] = Change("file", size=status.st_size, is_executable=bool(status.st_mode & stat.S_IXUSR), mtime_ns=status.st_mtime_ns,
                                        is_update=self.accesses.opened.get(name, False), is_log=f"{self.root}/{name}" in logs,
-                                       start_directory=self._project.start_name)
+                                       was_sought=name in sought, start_directory=self._project.start_name)
+        sought.add_marks(self.accesses.searched.marks())
         return {name: change._replace(replaces=earlier[name].content if name in earlier else "", is_pushed=self._project.has_pushed(name))
-                for name, change in changes.items()}
+                for name, change in changes.items()}, read

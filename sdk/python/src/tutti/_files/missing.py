@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import os
+import re
 import traceback
 
+from tutti._runtime.run_warnings import warn
 from tutti._values.project_copy import ProjectCopy
 
 
 def explain_missing_file(error: Exception) -> None:
+    if ProjectCopy.current and re.search(r"(?i)git ?repo|rev-parse", "".join(traceback.format_exception_only(error))):
+        warn("files_ignored", "a step's copy of the project has no .git. Find the root relative to Path(__file__), and pass a commit as an argument")
     if not isinstance(error, FileNotFoundError) or not (bundle := os.environ.get("TUTTI_BUNDLE")) or not isinstance(name := error.filename, str):
         return
     if ProjectCopy.current:

@@ -13,7 +13,7 @@ from types import FrameType
 from typing import Any
 
 _LISTINGS = frozenset({"os.listdir", "os.scandir"})
-_EVENTS = _LISTINGS | {"glob.glob/2", "pathlib.Path.glob", "pathlib.Path.rglob"}
+SEARCH_EVENTS = _LISTINGS | {"glob.glob/2", "pathlib.Path.glob", "pathlib.Path.rglob"}
 _PATTERNS_MAX = 1000
 
 
@@ -26,14 +26,14 @@ def reaches(pattern: Sequence[str], name: Sequence[str]) -> bool:
     return fnmatch.fnmatchcase(name[0], pattern[0]) and reaches(pattern[1:], name[1:])
 
 
-def _is_own_search(event: str, frame: FrameType | None) -> bool:
-    """False for the work of this package, of an import and of a removal, and for the listings that a glob makes."""
+def searching_file(event: str, frame: FrameType | None) -> str:
+    """The source of the caller. Empty for the work of this package, of an import and of a removal, and for the listings that a glob makes."""
     module = ""
     while frame and (module := str(frame.f_globals.get("__name__")).partition(".")[0]) in ("os", "glob", "pathlib"):
         if event in _LISTINGS and (module == "glob" or frame.f_code.co_name in ("glob", "rglob")):
-            return False
+            return ""
         frame = frame.f_back
-    return module not in ("tutti", "importlib", "_frozen_importlib_external", "shutil")
+    return frame.f_code.co_filename if frame and module not in ("tutti", "importlib", "_frozen_importlib_external", "shutil") else ""
 
 
 def _directory_and_pattern(event: str, args: tuple[Any, ...]) -> tuple[Any, str]:
@@ -42,6 +42,13 @@ def _directory_and_pattern(event: str, args: tuple[Any, ...]) -> tuple[Any, str]
     if event == "glob.glob/2":
         return args[2], os.fsdecode(args[0]).replace("**", "**" if args[1] else "*")
     return args[0], "**/" * event.endswith("rglob") + os.fsdecode(args[1])
+
+
+def searched_pattern(root: str, event: str, args: tuple[Any, ...]) -> str:
+    """Relative to `root`. Empty if the search is elsewhere."""
+    directory, pattern = _directory_and_pattern(event, args)
+    pattern = os.path.normpath(os.path.join(glob.escape(os.path.abspath(os.fsdecode(directory or "."))), pattern))
+    return pattern.removeprefix(prefix) if pattern.startswith(prefix := f"{glob.escape(root)}/") else ""
 
 
 class Searches:
@@ -53,11 +60,10 @@ class Searches:
         self._missed: set[str] = set()
         _observers()[:] = [self]
 
-    def note(self, directory: Any, pattern: str) -> None:
-        pattern = os.path.normpath(os.path.join(glob.escape(os.path.abspath(os.fsdecode(directory or "."))), pattern))
-        if pattern.startswith(prefix := f"{glob.escape(self._root)}/") and pattern not in self._patterns and len(self._patterns) < _PATTERNS_MAX:
+    def note(self, event: str, args: tuple[Any, ...]) -> None:
+        if (pattern := searched_pattern(self._root, event, args)) and pattern not in self._patterns and len(self._patterns) < _PATTERNS_MAX:
             self._patterns.add(pattern)
-            parts = pattern.removeprefix(prefix).split("/")
+            parts = pattern.split("/")
             self._missed.update(name for name in self._ignored if reaches(parts, name.split("/")) and self._is_absent(name))
 
     def _is_absent(self, name: str) -> bool:
@@ -75,9 +81,9 @@ def _observers() -> list[Searches]:
     observers: list[Searches] = []
 
     def audit(event: str, args: tuple[Any, ...]) -> None:
-        if event in _EVENTS and observers and _is_own_search(event, sys._getframe().f_back):
+        if event in SEARCH_EVENTS and observers and searching_file(event, sys._getframe().f_back):
             with contextlib.suppress(TypeError, OSError, IndexError):  # It is a descriptor, or the directory or the observer is gone.
-                observers[0].note(*_directory_and_pattern(event, args))
+                observers[0].note(event, args)
 
     sys.addaudithook(audit)
     return observers

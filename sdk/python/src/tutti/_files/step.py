@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, ClassVar
 
 from tutti._files import state
-from tutti._files.changes import OVER_LIMIT, Changes, drop_excess, lasting_names, listed, merge, merged
+from tutti._files.changes import OVER_LIMIT, Changes, drop_excess, listed, merge, merged, state_names
 from tutti._files.directory import Directory
 from tutti._files.lookup import resolved
+from tutti._files.searches import Searches
 from tutti._runtime.run_warnings import warn
 from tutti._runtime.server import StepServer
 from tutti._values.params import Param
@@ -37,8 +39,6 @@ def observed_searches() -> Iterator[None]:
     if not (project := ProjectCopy.current) or not (ignored := project.names_in(IGNORED_FILE)):
         yield
         return
-    from tutti._files.searches import Searches
-
     searches = Searches(project.root, ignored)
     try:
         yield
@@ -68,7 +68,7 @@ class StepFiles:
         if not self._roles or not (project := ProjectCopy.current):
             return
         if "TUTTI_NO_NETWORK" in os.environ:
-            if " " in inputs[state.FILES]:
+            if re.search(r"\w ", inputs[state.FILES]):  # A digest.
                 warn("files_discarded", "the step does not get the files of earlier steps, because its sandbox has no network. Use input_files")
             return
         text = resolved(inputs[state.FILES], self.server)
@@ -132,30 +132,25 @@ class StepFiles:
 
     def capture(self, store: BlobStore, returned: Collection[str] = ()) -> None:
         """`returned` are the paths whose content is in the step's result."""
-        if not self.directory or not (changes := self._without_uncached(self.directory.collect(self._all))):
+        if not self.directory:
             return
-        from tutti._files.upload import upload
-
-        root, read = self.directory.root, [name for name, change in changes.items() if change.kind == "read"]
+        root, (changes, read) = self.directory.root, self.directory.collect(self._all)
+        marks = self.directory.accesses.sought.marks()
+        self.add({name: marks[name] for name in marks if name not in self._all and name[1:] not in changes and name[1:] not in self._all
+                  and not self._secrets.occur_in(name.encode())})
         if names := [name for name in read if self._all[name].names_directory and not self._all[name].is_log]:
             warn("files_discarded", f"{listed(names)} has absolute paths into the working directory of an earlier step, which is deleted. "
                                     "Store relative paths, or keep this data outside the project")
-        for name in (name for name in read if self._all[name].is_read and "cached" not in self._roles):
-            del changes[name]
+        if not (changes := self._without_uncached(changes)):
+            return
+        from tutti._files.upload import upload
+
         declared = set(output_paths(self._patterns, self.directory.start))
         losses, kept = upload(changes, self._all, root, store, self._secrets), declared.union(returned)
         _warn_about_losses({name: cause for name, cause in losses.items() if not is_among(f"{root}/{name}", kept)})
         for name, change in changes.items():
             self.directory.settle(name, change)
-            if is_among(f"{root}/{name}", returned):  # Whoever gets the result has the content.
-                changes[name] = change._replace(is_read=True)
         self.add({name: change._replace(is_declared=is_among(f"{root}/{name}", declared)) for name, change in changes.items()})
-
-    def warn_about_other_type(self, with_declared: bool = False) -> None:
-        if names := [name for name, change in self._all.items() if change.blob and not change.is_log and (with_declared or not change.is_declared)]:
-            warn("files_discarded", f"a later step is not a Python step, so it does not get {listed(names)} as written in this run. If it needs "
-                                    "them, run it with subprocess in a Python step, or use input_files in a traced workflow. Otherwise list them "
-                                    "in output_files, or use tempfile")
 
     def saved_state(self, store: BlobStore) -> str:
         if self._saved is None:
@@ -169,13 +164,11 @@ class StepFiles:
         if self.directory:
             self.directory.accesses.flush()
         self.capture(store, returned)
-        if "before_other_type" in self._roles and status == "succeeded":
-            self.warn_about_other_type()
         is_last = status == "skipped" or (status == "succeeded" and "last" in self._roles)
-        if is_last and self._before == state.OUTERMOST and (names := lasting_names(self._all)):
-            warn("files_kept_with_run", f"the run has changed {listed(names)} only in its own copy of the project, which the next run does not "
-                                        f"see. Fetch the files with `tutti files {os.environ['TUTTI_BLOB_SCOPE'].replace('/', ' ')} --download .` "
-                                        "If that is intended, list them in output_files; otherwise use an absolute path")
+        if is_last and self._before == state.OUTERMOST and (names := state_names(self._all)):
+            warn("files_kept_with_run", f"the run has changed {listed(names)} only in its own copy of the project, so the next run starts "
+                                        "without these changes. To keep state, use an absolute path or a database server. If each run may "
+                                        "start afresh, list the files in output_files")
         text = self.saved_state(store)
         self.server.close()
         return {state.FILES: {"type": "STRING", "value": text}} if state.own_part(text) or (text and status == "succeeded") else {}

@@ -14,6 +14,7 @@ from tutti._trace.capture import literal
 from tutti._trace.graph import Node
 from tutti._trace.heap import walk
 
+_PROCESS_TYPES = ("Shell", "Sql", "Copy", "Dbt", "Notebook", "Jar", "Spark", "Python")
 _SOURCES_MAX = 8  # Of one expression.
 _ADDRESS = "'?' + params.getFromInstance('workflow_id') + '/' + params.getFromInstance('workflow_instance_id') + '/"
 
@@ -40,10 +41,9 @@ def _placements(node: Node) -> list[dict[str, Any]]:
     return [placement_of(node.options)] if node.kind == "python" and not _is_hook(node) else []
 
 
-def misses_files(node: Node) -> bool:
-    """Whether it is a step of another type that may look for the run's files."""
-    return node.kind == "job" and not _is_hook(node) and bool(
-        node.target.bundle or node.target.type == "Copy" or (node.target.type == "Shell" and node.target.params.keys() <= {"script"}))
+def _is_reader(node: Node) -> bool:
+    """Whether it is a process of another type. Its node gives it the run's files as input files."""
+    return node.kind == "job" and node.target.type in _PROCESS_TYPES
 
 
 def _in_run_order(nodes: list[Node]) -> list[Node]:
@@ -63,8 +63,7 @@ def _in_run_order(nodes: list[Node]) -> list[Node]:
 class Wiring:
     """`nodes` includes the steps that it has added. `start` is the state for a call of a dynamic workflow.
 
-    A Python step has roles: it `gets` the files, `reports` the next state, is `cached`, is the `last` one of its workflow, or comes
-    `before_other_type`."""
+    A Python step has roles: it `gets` the files, `reports` the next state, is `cached`, or is the `last` one of its workflow."""
 
     def __init__(self, nodes: list[Node], is_enabled: bool, start: str = "") -> None:
         self.nodes = nodes
@@ -74,10 +73,10 @@ class Wiring:
         self._upstream: dict[Node, set[Node]] = {}
         placements = {node: _placements(node) for node in nodes} if is_enabled else {}
         self._writers = {step for node in placements if placements[node] for step in (node, *node.loops)}
-        if not self._writers:
+        self._readers = {step for node in placements if _is_reader(node) for step in (node, *node.loops)}
+        if not self._writers and not self._readers and not any(node.kind == "python" for node in placements):
             return
-        self._placement = min((options for found in placements.values() for options in found), key=len)
-        self._other_types = {step for node in nodes if misses_files(node) and "input_files" not in node.args for step in (node, *node.loops)}
+        self._placement = min((options for found in placements.values() for options in found), key=len, default={})
         self.nodes = []
         for node in _in_run_order([node for node in nodes if not _is_hook(node)]):
             self._add(node)
@@ -85,32 +84,22 @@ class Wiring:
             self._mark_last()
         for hook in filter(_is_hook, nodes):
             self.nodes.append(hook)
-            if hook.kind == "python" and not _is_cached(hook):
-                self._roles[hook], self._sources[hook] = ["gets"], [None]
+            self._sources[hook] = [None] if self._writers else []
+            if hook.kind == "python":
+                self._roles[hook] = ["gets"]
 
     def _add(self, node: Node) -> None:
         self._link(node)
         # A question would spoil a cache key, and each iteration would ask it again.
         needs_answer = node in self._writers and (_is_cached(node) or node.kind not in ("python", "evaluate"))
+        # The server answers the question of a reader, but only a Python step can collect a loop of any size.
+        needs_answer |= node in self._readers and any(step.kind != "python" for step in self._upstream[node] & self._writers)
         if needs_answer and not node.has_rule and self._has_question(node):
             node.after = node.after | {self._add_lookup(Node("evaluate", "", node.parent, node.location, condition=node.condition, after=node.after))}
             self._link(node)
-        if node in self._other_types:
-            self._mark_before_other_type(node)
         if node.kind == "python":
             self._roles[node] = ["gets", "reports", *["cached"] * _is_cached(node)]
         self.nodes.append(node)
-
-    def _mark_before_other_type(self, node: Node) -> None:
-        """Only a step that runs each time, and has all changes, can warn."""
-        if not (writers := [step for step in self.nodes if step in self._upstream[node] and step in self._writers and step.parent is node.parent]):
-            return
-        if not ((source := writers[-1]) in self._roles and self._is_complete(source, node)) and not node.has_rule:
-            source = self._add_lookup(Node("evaluate", "", node.parent, node.location, condition=node.condition, after=node.after))
-            node.after = node.after | {source}
-            self._link(node)
-        if "before_other_type" not in (roles := self._roles.get(source, [])):
-            roles.append("before_other_type")
 
     def _add_lookup(self, node: Node) -> Node:
         node.name, node.is_named_last, node.args = "project_files", True, {"value": literal(None)}
@@ -157,10 +146,10 @@ class Wiring:
 
     def _code(self, node: Node) -> str:
         if self._start:
-            return f"'{self._start}'"
+            return f"'{self._start}'" + f" + {_ADDRESS}{node.id};'" * (None in self._sources[node])
         code = f"(params.containsKey('{START_PARAM}') ? params['{START_PARAM}'] : '{OUTERMOST}|')"
         if node.parent:
-            code = f"params['{START_PARAM}_{len(node.loops)}']" + f" + {_ADDRESS};'" * _is_sequential(node.parent)
+            code = f"params['{START_PARAM}_{len(node.loops)}']" + f" + {_ADDRESS};'" * (_is_sequential(node.parent) and node.parent in self._writers)
         for source in reversed(self._sources[node]):
             if source is None:
                 code += f" + {_ADDRESS}{node.id};'"
@@ -180,6 +169,8 @@ class Wiring:
                 step["cache"]["ignore"] = [*step["cache"].get("ignore", ()), FILES]
                 key = f"({code}).replaceAll(' [^;]*|[!;|]', '').replace('?', '' + params.getFromInstance('workflow_run_id'))"
                 inputs[f"{FILES}_of_earlier_steps"] = {"type": "STRING", "expression": key}
-        elif node in self._writers:
+        elif node.kind == "job" and node in self._readers:
+            step["params"][FILES] = {"type": "STRING", "expression": self._code(node)}
+        elif node in self._writers or node in self._readers:
             name = START_PARAM if node.kind == "workflow" else f"{START_PARAM}_{len(node.loops) + 1}"
             step["params"][name] = {"type": "STRING", "expression": f"({self._code(node)}).replaceAll('{OUTERMOST}|[|]', '') + '|'"}

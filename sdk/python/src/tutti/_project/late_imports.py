@@ -6,6 +6,8 @@ import functools
 import itertools
 import pathlib
 import re
+import sys
+from collections.abc import Iterator
 from importlib.machinery import PathFinder
 from typing import Any
 
@@ -17,13 +19,24 @@ from tutti._trace.ownership import imported_parts
 _FILES_MAX = 200
 
 
-def _words_in(package: str) -> set[str]:
+def _sources_of(package: str, is_library: bool) -> Iterator[str]:
     if not package or not (spec := PathFinder.find_spec(package)):
-        return set()
+        return iter(())
     directories = spec.submodule_search_locations or ()
-    files = (file for directory in directories if is_user_file(f"{directory}/") for file in pathlib.Path(directory).rglob("*.py"))
-    return {word for file in (itertools.islice(files, _FILES_MAX) if directories else [pathlib.Path(spec.origin or "")])
-            if file.suffix == ".py" and is_user_file(str(file)) and file.is_file() for word in re.findall(r"\w+", file.read_text("latin-1"))}
+    files = (file for directory in directories if is_user_file(f"{directory}/") != is_library for file in pathlib.Path(directory).rglob("*.py"))
+    return (file.read_text("latin-1") for file in (itertools.islice(files, _FILES_MAX) if directories else [pathlib.Path(spec.origin or "")])
+            if file.suffix == ".py" and is_user_file(str(file)) != is_library and file.is_file())
+
+
+def _words_in(package: str) -> set[str]:
+    return {word for source in _sources_of(package, is_library=False) for word in re.findall(r"\w+", source)}
+
+
+@functools.lru_cache(maxsize=4096)
+def library_skips(package: str) -> bool:
+    """Whether an installed package of this name can skip the step that calls it."""
+    sources = () if package == "tutti" or package in sys.stdlib_module_names else _sources_of(package, is_library=True)
+    return any("tutti" in source and re.search(r"\b(Skip|skip_downstream|tutti_outcome)\b", source) for source in sources)
 
 
 @functools.lru_cache(maxsize=64)

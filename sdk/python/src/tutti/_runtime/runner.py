@@ -309,6 +309,8 @@ def _write_outputs(outputs: dict[str, Param], outcome: dict[str, Any] | None = N
 def _check_skip(outcome: dict[str, Any], plan: dict[str, Any]) -> None:
     if plan.get("repeated") and outcome.get("status") == "skipped":
         raise Fatal("a step in tutti.repeat cannot skip itself, because the loop would repeat the same state. Return a state that satisfies `until`")
+    if "no_skip" in plan.get("watch", ()) and outcome.get("status") == "skipped":
+        warn("call_order", "the push did not foresee this skip, so it also skips unrelated later calls. Add `except tutti.Skip: raise` to the step")
 
 
 def main(params: dict[str, Any]) -> None:

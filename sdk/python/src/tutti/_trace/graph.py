@@ -60,6 +60,7 @@ class Node:
     driver: dict[str, Any] | None = None  # The settings of the step that runs the function of a dynamic workflow.
     reread: dict[str, str] = field(default_factory=dict)  # See tutti._trace.rereads.
     unkeyed_files: str = ""  # The warning of a cached step for the case that a Path argument names a file of the node.
+    assumes_no_skip: bool = False  # The order of unread calls relies on it.
     follows_seed: bool = False  # In a plain call, it would continue a seeded sequence of random numbers.
     warnings: set[str] = field(default_factory=set)  # About state of the push that a Python step misses. It adds them to its run.
 

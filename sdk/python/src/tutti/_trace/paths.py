@@ -14,7 +14,7 @@ from typing import Any
 from tutti._api.active import active_tracer, running_traces
 from tutti._api.endings import Skip
 from tutti._project.editions import Edition, project_root
-from tutti._project.late_imports import reachable_names
+from tutti._project.late_imports import library_skips, reachable_names
 from tutti._trace import intercept
 from tutti._trace.cleanups import check_failure
 from tutti._trace.effects import DEPENDS_ON_RUN, changed_message, restore_environment, watch_effects
@@ -148,7 +148,7 @@ def _trace_round(function: Callable[..., Any], arguments: Mapping[str, Expr], sh
 
 
 def _may_skip(function: Callable[..., Any], tracers: list[Tracer]) -> bool:
-    """Whether a step names Skip, also as an alias or a subclass, or a call does not follow a worker or a program, whose code is unknown."""
+    """Whether a step or one of its libraries names Skip, or a call does not follow a worker or a program, whose code is unknown."""
     for tracer in tracers:
         upstream: dict[Node | None, set[Node]] = {}
         unknown: set[Node] = set()
@@ -159,7 +159,7 @@ def _may_skip(function: Callable[..., Any], tracers: list[Tracer]) -> bool:
             if any(other.parent is node.parent for other in unknown - upstream[node]):
                 return True
             unknown |= {node} if node.kind == "worker" or (node.kind == "job" and node.target.type not in ("Copy", "Dbt")) else set()
-    return not reachable_names(function).isdisjoint(("Skip", "skip_downstream", "tutti_outcome")) \
+    return not (names := reachable_names(function)).isdisjoint(("Skip", "skip_downstream", "tutti_outcome")) or any(map(library_skips, names)) \
         or any(issubclass(value, Skip) for _, value in walk([function], into_steps=True) if issubclass(type(value), type))
 
 
@@ -174,6 +174,8 @@ def _order_unread_calls(function: Callable[..., Any], tracers: list[Tracer]) -> 
     if not unread or shared.edition.orders_all_calls or any("trigger_rule" in call.node.options for call in calls) or _may_skip(function, tracers):
         return False
     shared.unread |= unread
+    for call in calls:
+        call.node.assumes_no_skip = True
     return True
 
 

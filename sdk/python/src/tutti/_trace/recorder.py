@@ -22,8 +22,8 @@ from tutti._trace.effects import changed_variables, check_step_state
 from tutti._trace.expr import BUILTINS, Argument, Collection, Expr, Gather, Invocation, Item, Literal, Output
 from tutti._trace.frames import FinalError, error_here, format_location, is_user_file, user_location
 from tutti._trace.frozen import FrozenFunction, freeze
-from tutti._trace.graph import REMOTE_OPTIONS, Kind, Node
-from tutti._trace.heap import own_functions, placeholders_in, walk
+from tutti._trace.graph import REMOTE_OPTIONS, Kind
+from tutti._trace.heap import objects_in, own_functions, placeholders_in, walk
 from tutti._trace.loops import Each, trace_repeat
 from tutti._trace.ownership import is_importable, used_names
 from tutti._trace.placeholder import Placeholder
@@ -51,10 +51,6 @@ def outputs_schema(job: Job[Any], inputs: Mapping[str, Any]) -> Schema:
     return schema
 
 
-def _outputs(node: Node) -> Placeholder:
-    return Placeholder(Collection(tuple(Output(node, name, field) for name, field in node.schema.fields.items()), "record", node.schema))
-
-
 def _step_name(name: object) -> str:
     if not isinstance(name, str):
         raise error_here("the ID of a step must be a string that is known when the workflow is pushed")
@@ -72,6 +68,7 @@ class Recorder(Tracer):
         except TypeError as error:
             raise error_here(f"cannot call {function.__name__}: {error}", is_final=True) from None
         arguments = self._arguments(bound.arguments)
+        self.shared.called_jobs.update(hook._created_at for hook in objects_in(called._options) if isinstance(hook, Job))
         frozen, unkeyed = None, list[str]()
         if kind == "python":
             check_step_state(self, function, getattr(called, "_bound", ()), name, dict(called._options))
@@ -122,8 +119,7 @@ class Recorder(Tracer):
         return arguments
 
     def call_job(self, job: Job[Any], inputs: Mapping[str, Any]) -> Placeholder | None:
-        self.shared.called_jobs.add(job._created_at)
-        self.shared.called_jobs.update(hook._created_at for hook in job.notify if isinstance(hook, Job))
+        self.shared.called_jobs.update(used._created_at for used in objects_in([job, job.notify, job._options]) if isinstance(used, Job))
         schema = outputs_schema(job, inputs)
         if type(files := inputs.get("input_files")) is dict:
             inputs = {**inputs, "input_files": {name: _file_source(source) for name, source in files.items()}}
@@ -132,7 +128,8 @@ class Recorder(Tracer):
             self._check_script(job, args["script"], inputs)
         node = self.add("job", _step_name(job._name), args, schema=schema, target=job, options=dict(job._options), after=job._after,
                         identity=(job.type, repr(job.fields), schema), ordered=job.ordered or schema == NONE)
-        return None if schema == NONE else _outputs(node)
+        outputs = tuple(Output(node, name, field) for name, field in schema.fields.items())
+        return None if schema == NONE else Placeholder(Collection(outputs, "record", schema))
 
     def _check_script(self, job: Job[Any], script: Expr, inputs: Mapping[str, Any]) -> None:
         if not isinstance(script, Literal):

@@ -116,7 +116,8 @@ def _pickle(value: Any, store: BlobStore | None, is_portable: bool = False) -> _
     except OSError:
         raise
     except Exception as error:
-        raise EncodingError(f"a {type(value).__name__} cannot be pickled ({error}). Pass the data that is needed to recreate it") from None
+        raise EncodingError(f"a {type(value).__name__} cannot be pickled ({error}). Pass the data that is needed to recreate it. Open a "
+                            "connection in each step, or remove @tutti.step from the functions that share it") from None
     finally:
         if output.file:
             output.file.close()
