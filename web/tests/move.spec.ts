@@ -39,6 +39,12 @@ test('a file is previewed, loaded into a table and exported on a schedule @night
   await expect(target.getByLabel('Mode')).toBeFocused();
   await target.getByLabel('Mode').selectOption('merge');
   await target.getByLabel('Key columns').fill('zip, day');
+  await button(page, 'Set NULL markers').click();
+  await region(page, 'Columns').getByLabel('Column', { exact: true }).fill('day');
+  await region(page, 'Columns').getByLabel('NULL markers').fill('n/a, -');
+  await button(page, 'Preview the first rows').click();
+  await expect(preview).toContainText('merge into the table orders by zip, day');
+  await expect(preview.getByRole('row', { name: /^day date day Add/i })).toBeVisible();
   await expectAccessible(page);
   await expectFitsPhone(page);
   await button(page, 'Start now').press('Enter');

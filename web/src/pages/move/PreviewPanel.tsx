@@ -13,7 +13,7 @@ import { uploadBundle, type Bundle } from '../new/bundle';
 import { jobKeys, keysIn, textIn } from '../new/yamlPatch';
 import { readDataReport } from '../results/dataReport';
 import { DataTables } from '../results/DataTables';
-import type { DataReport } from '../results/types';
+import { LoadPlan } from './LoadPlan';
 
 interface Props {
   workflow: string;
@@ -26,7 +26,7 @@ interface Props {
 interface State {
   busy?: boolean;
   waitsFor?: string;
-  report?: DataReport;
+  artifact?: unknown;
   error?: unknown;
 }
 
@@ -37,19 +37,30 @@ const checkSource = () =>
   ].every((field) => field.reportValidity());
 
 export function PreviewPanel({ workflow, yaml, params, bundle }: Props) {
-  const job = jobKeys(keysIn(keysIn(parse(yaml, { intAsBigInt: true })).workflow));
+  const document = keysIn(parse(yaml, { intAsBigInt: true }));
+  const job = jobKeys(keysIn(document.workflow));
   const longForms = Object.entries(params).map(([name, { type, value, expression }]) => [
     name,
     { type, value, expression },
   ]);
   const { from, ...settings } = keysIn(job.copy);
-  const { columns, rename, column_names } = settings;
+  const { columns, rename, column_names, add_columns, null_values, new_columns } = settings;
+  const to = keysIn(settings.to);
+  const isTargetDenied = useDenial(!!to.connection && ['run', `connection:${to.connection}`]);
+  const hasTarget = to.path || (to.connection && (to.table || to.spreadsheet) && settings.mode);
+  // A preview has no edition.
+  const isTable = to.table || to.format === 'delta';
+  const evolve = settings.evolve ?? (isTable && Number(document.tutti) >= 2 ? true : undefined);
+  const own =
+    hasTarget && !isTargetDenied
+      ? settings
+      : { columns, rename, column_names, add_columns, null_values, new_columns };
   const type = textIn(job.sub_type ?? job.type);
   const template = /^(copy)?$/i.test(type) ? undefined : type;
   const source = {
     from: keysIn(from),
     // A template may require its target. Otherwise, the target can still be incomplete.
-    copy: template ? settings : { columns, rename, column_names },
+    copy: template ? settings : { ...own, evolve },
     template,
     bundle: textIn(job.bundle) || undefined,
     params: Object.fromEntries(longForms),
@@ -65,7 +76,7 @@ function Rows({
   bundle,
 }: Pick<Props, 'workflow' | 'bundle'> & { source: PreviewRequest }) {
   const { from } = source;
-  const [{ busy, waitsFor, report, error }, setState] = useState<State>({});
+  const [{ busy, waitsFor, artifact, error }, setState] = useState<State>({});
   const running = useRef<AbortController>(undefined);
   const denial = useDenial(!!from.connection && ['run', `connection:${from.connection}`]);
   useEffect(() => () => running.current?.abort(), []);
@@ -79,7 +90,7 @@ function Rows({
       await uploadBundle(workflow, bundle);
       const onWait = (message?: string) => update({ busy: true, waitsFor: message });
       const { ok, message, data } = await previewSource(workflow, source, { signal, onWait });
-      update(ok ? { report: readDataReport(data) } : { error: new Error(message) });
+      update(ok ? { artifact: data ?? {} } : { error: new Error(message) });
     } catch (failure) {
       update({ error: failure });
     }
@@ -107,8 +118,11 @@ function Rows({
         </button>
       }
     >
-      {report ? (
-        <DataTables report={report} />
+      {artifact ? (
+        <>
+          <DataTables report={readDataReport(artifact)} />
+          <LoadPlan artifact={artifact} />
+        </>
       ) : (
         <div className="pad soft">
           {error ? <ErrorNote error={error} /> : <p role="status">{denial ?? status}</p>}

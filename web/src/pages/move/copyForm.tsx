@@ -4,6 +4,13 @@ import { packFile, referenceTo, type Bundle } from '../new/bundle';
 import type { FieldsProps, JobForm } from '../new/jobForm';
 import { UploadField } from '../new/UploadField';
 import { keysIn, listTextIn, splitList, textIn } from '../new/yamlPatch';
+import {
+  ColumnFields,
+  readColumnSettings,
+  repeatedColumn,
+  writeColumnSettings,
+  type ColumnSettings,
+} from './ColumnFields';
 import { EndpointFields } from './EndpointFields';
 import { endpointOf, isRunFile, settingsOf, type Endpoint } from './settings';
 
@@ -17,22 +24,51 @@ const MODES: [string, string][] = [
 ];
 
 const NEW_COLUMNS: [string, string][] = [
-  ['', 'Default: fail, except for JSON Lines'],
+  ['', 'Default'],
   ['add', 'Add them'],
   ['ignore', 'Ignore them'],
   ['fail', 'Fail'],
 ];
 
-interface Values {
+const EVOLVE: [string, string][] = [
+  ['', 'Default: yes, in edition 2'],
+  ['true', 'Yes'],
+  ['false', 'No'],
+];
+
+const ROW_FIELDS = [
+  { name: 'where', label: 'Replace only the rows where', placeholder: 'day = :day' },
+  { name: 'newest', label: 'For each key, keep the greatest', placeholder: 'updated_at' },
+  { name: 'cursor', label: 'Copy only new rows, by', placeholder: 'updated_at' },
+  { name: 'lookback', label: 'Lookback for late rows', placeholder: '7d' },
+] as const;
+
+type RowSetting = (typeof ROW_FIELDS)[number]['name'];
+
+interface Values extends Record<RowSetting, string> {
   source: Endpoint;
   target: Endpoint;
   mode: string;
   key: string;
   newColumns: string;
+  evolve: string;
+  columns: ColumnSettings;
   bundle?: Bundle;
   /** The start form can replace the upload. */
   hasFileParam: boolean;
   hasWorkingDir: boolean;
+}
+
+function applies(name: RowSetting | 'evolve', { mode, target, cursor }: Values) {
+  const isTable =
+    target.kind === 'table' || (target.kind === 'file' && target.values.format === 'delta');
+  return {
+    evolve: isTable,
+    where: isTable && mode === 'replace',
+    newest: mode === 'merge',
+    cursor: isTable && ['append', 'merge'].includes(mode),
+    lookback: isTable && mode === 'merge' && !!cursor,
+  }[name];
 }
 
 const writesRunFile = ({ target, hasWorkingDir }: Values) =>
@@ -53,7 +89,7 @@ function Fields({ values, change, params, preview }: FieldsProps<Values>) {
               <UploadField
                 label="Upload a file"
                 help="Excel, CSV, Parquet or JSON Lines. Every run reads this file until you upload another."
-                accept=".xlsx,.xlsm,.csv,.tsv,.txt,.parquet,.jsonl,.ndjson,.json,.gz"
+                accept=".xlsx,.xlsm,.csv,.tsv,.txt,.parquet,.jsonl,.ndjson,.json,.gz,.zip"
                 bundle={bundle}
                 pack={packFile}
                 onChange={(bundle) => change({ bundle })}
@@ -62,6 +98,7 @@ function Fields({ values, change, params, preview }: FieldsProps<Values>) {
           </EndpointFields>
         </div>
       </Panel>
+      <ColumnFields settings={values.columns} onChange={(columns) => change({ columns })} />
       {preview}
       <Panel title="Target">
         <div className="form">
@@ -94,6 +131,24 @@ function Fields({ values, change, params, preview }: FieldsProps<Values>) {
               onChange={(key) => change({ key })}
             />
           )}
+          {ROW_FIELDS.filter(({ name }) => applies(name, values)).map(({ name, ...field }) => (
+            <TextField
+              key={name}
+              {...field}
+              help={<code>{name}</code>}
+              value={values[name]}
+              onChange={(text) => change({ [name]: text })}
+            />
+          ))}
+          {applies('evolve', values) && (
+            <SelectField
+              label="Add and widen columns when the rows need it"
+              help={<code>evolve</code>}
+              options={EVOLVE}
+              value={values.evolve}
+              onChange={(evolve) => change({ evolve })}
+            />
+          )}
           {(target.kind === 'table' || values.newColumns) && (
             <SelectField
               label="Columns that the target lacks"
@@ -114,7 +169,7 @@ export const copyForm: JobForm<Values> = {
   identity: { id: 'copy' },
   isScheduledByDefault: false,
   read(job, stored) {
-    const { from, to, mode, key, new_columns } = keysIn(job.copy);
+    const { from, to, mode, key, new_columns, where, newest, cursor, evolve } = keysIn(job.copy);
     const source = endpointOf(keysIn(from), 'upload');
     const bundle =
       !source.values.connection && stored?.name === source.values.path ? stored : undefined;
@@ -124,6 +179,12 @@ export const copyForm: JobForm<Values> = {
       mode: textIn(mode),
       key: listTextIn(key),
       newColumns: textIn(new_columns),
+      where: textIn(where),
+      newest: textIn(newest),
+      cursor: textIn(keysIn(cursor).column),
+      lookback: textIn(keysIn(cursor).lookback),
+      evolve: textIn(evolve),
+      columns: readColumnSettings(keysIn(job.copy)),
       bundle,
       hasFileParam: !bundle || keysIn(job.input_files)[bundle.name] === `$${FILE_PARAM}`,
       hasWorkingDir: !!job.working_dir,
@@ -135,12 +196,20 @@ export const copyForm: JobForm<Values> = {
     const from = settingsOf(source, 'from');
     const to = settingsOf(target, 'to');
     const input_files = bundle && hasFileParam ? { [bundle.name]: `$${FILE_PARAM}` } : undefined;
+    const entered = (name: RowSetting | 'evolve') =>
+      (applies(name, values) && values[name]) || undefined;
+    const evolve = entered('evolve');
     const copy = {
       from: { path: bundle?.name, ...from },
       to,
       mode: mode || undefined,
       key: mode === 'merge' ? splitList(key) : undefined,
       new_columns: values.newColumns || undefined,
+      where: entered('where'),
+      newest: entered('newest'),
+      cursor: entered('cursor') && { column: values.cursor, lookback: entered('lookback') },
+      evolve: evolve === 'true' || evolve === 'false' ? evolve === 'true' : evolve,
+      ...writeColumnSettings(values.columns),
     };
     return {
       keys: { copy, bundle: referenceTo(bundle), input_files },
@@ -152,7 +221,7 @@ export const copyForm: JobForm<Values> = {
       connections: [from.connection, to.connection],
       hasRows: true,
       hasFiles: writesRunFile(values),
-      isInvalid: addsToRunFile(values),
+      isInvalid: addsToRunFile(values) || !!repeatedColumn(values.columns),
     };
   },
   Fields,

@@ -32,10 +32,11 @@ const CSV_OPTIONS: OptionSpec[] = [
   { name: 'delimiter', label: 'Delimiter', placeholder: '; or tab' },
   { name: 'encoding', label: 'Encoding', placeholder: 'windows-1252' },
 ];
-const QUOTING_OPTIONS: OptionSpec[] = [
+const PARSING_OPTIONS: OptionSpec[] = [
   { name: 'quote', label: 'Quote character', placeholder: "' or none" },
   { name: 'escape', label: 'Escape character', placeholder: '\\' },
   { name: 'pad_rows', label: 'Rows may lack their last fields', isFlag: true },
+  { name: 'records', label: 'Rows inside JSON', placeholder: 'data.items' },
 ];
 const DECIMAL = { name: 'decimal', label: 'Decimal separator', placeholder: '. or ,' };
 const READING_OPTIONS: OptionSpec[] = [
@@ -49,9 +50,9 @@ const READING_OPTIONS: OptionSpec[] = [
 
 export function optionsOf(kind: Endpoint['kind'], side: Side): OptionSpec[] {
   const reading = side === 'from' ? READING_OPTIONS : [];
-  const quoting = side === 'from' ? QUOTING_OPTIONS : [];
+  const parsing = side === 'from' ? PARSING_OPTIONS : [];
   if (kind === 'file' || kind === 'upload')
-    return [SHEET, ...CSV_OPTIONS, ...quoting, DECIMAL, ...reading];
+    return [SHEET, ...CSV_OPTIONS, ...parsing, DECIMAL, ...reading];
   if (kind === 'spreadsheet') return side === 'from' ? [SHEET, DECIMAL, ...reading] : [SHEET];
   return [];
 }
