@@ -146,6 +146,8 @@ nav:
       - reference/editions.md
       - reference/params.md
       - reference/step-types.md
+      - reference/copy.md
+      - reference/copy-files.md
       - reference/sql-values.md
       - reference/partitions.md
       - reference/json.md
