@@ -75,6 +75,52 @@ test('an on-call engineer goes from a late table to its repair @nightly', async 
   );
 });
 
+test('a table shows the version and the checks of a day, which can be withdrawn @nightly', async ({
+  page,
+  node,
+}) => {
+  await node.call('POST', '/connections', {
+    connection: { name: 'dwh', url: `sqlite:///${node.folder}/dwh.db` },
+  });
+  const report = {
+    namespace: 'postgres://db:5432',
+    writes: [
+      {
+        name: 'stock',
+        table: 'dwh/stock',
+        description: 'Units in each store',
+        inputs: [{ name: 'counts' }],
+      },
+    ],
+    checks: [{ name: 'not_negative', status: '$status' }],
+  };
+  const script = `echo '${JSON.stringify({ params: {}, artifacts: { tutti_data: report } })}' > $$TUTTI_OUTPUT`;
+  const jobs = [{ job: { id: 'load', type: 'shell', script } }];
+  await node.push(
+    JSON.stringify({ workflow: { id: 'stock.load', owner: 'ana', day: '', status: '', jobs } }),
+  );
+  for (const [day, status] of Object.entries({ '2026-01-05': 'failed', '2026-01-06': 'passed' }))
+    await node.run('stock.load', {
+      day: { type: 'STRING', value: day },
+      status: { type: 'STRING', value: status },
+    });
+  await page.goto('/catalog');
+  await page.getByRole('link', { name: 'stock', exact: true }).click();
+  await expect(page.locator('.title .badge')).toHaveText('Check failed');
+  await expect(page.locator('main')).toContainText(/Units in each store\s*Made from\s*counts/);
+  await expect(region(page, 'Versions').getByRole('row')).toHaveCount(3);
+  await page.getByRole('gridcell', { name: '2026-01-05: present, failed check' }).click();
+  await expect(region(page, 'Partitions')).toContainText(/version 1.*not_negative/);
+  await expectAccessible(page, { always: true });
+  await expectFitsPhone(page);
+
+  await button(page, 'Withdraw…').click();
+  await dialogButton(page, 'Withdraw').click();
+  await expect(region(page, 'Partitions')).toContainText('missing, withdrawn');
+  await expect(region(page, 'Versions')).toContainText('withdrawn');
+  await expect(page.locator('.title .badge')).toHaveText('No deadline');
+});
+
 test('a grid of 50,000 partitions has few elements, and works by keyboard @nightly', async ({
   page,
   node,

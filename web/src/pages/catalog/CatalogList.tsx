@@ -44,7 +44,7 @@ function Row({ entry }: { entry: CatalogEntry }) {
         </a>
         {namespace && (
           <p className="note cut" title={namespace}>
-            {namespace}
+            {entry.description ?? namespace}
           </p>
         )}
       </td>

@@ -1,10 +1,12 @@
 import { useApi } from '../../api/queries';
 import type { Partition } from '../../api/types';
 import { useDebounced } from '../../lib/hooks';
-import { runHref } from '../../lib/links';
+import { queryString, runHref, signalHref } from '../../lib/links';
 import { Time } from '../../ui/Time';
 import { paramsText } from '../signals/lineage';
+import { CheckItem } from './CheckItem';
 import { rowLabel, STATES, type Cell, type Grid } from './grid';
+import { Withdraw } from './Withdraw';
 
 const PARTS_NAMED_MAX = 3;
 
@@ -25,6 +27,23 @@ function detailsText({ parts, causes = [], partial_input }: Partition) {
     .join('; ');
 }
 
+const versionHref = (signal: string, event?: number) => signalHref(signal) + queryString({ event });
+
+function Inputs({ inputs = [] }: Pick<Partition, 'inputs'>) {
+  if (!inputs.length) return null;
+  return (
+    <p className="details soft">
+      Made from
+      {inputs.map((input, i) => (
+        <a key={i} className="link" href={versionHref(input.signal, input.seq_id)}>
+          {input.signal} {paramsText(input)}
+          {input.seq_id && `, version ${input.seq_id}`}
+        </a>
+      ))}
+    </p>
+  );
+}
+
 export function CellDetails({ signal, grid, cell }: { signal: string; grid: Grid; cell: Cell }) {
   const { value, row } = cell;
   const column = grid.columns.find((each) => each.value === value);
@@ -39,25 +58,43 @@ export function CellDetails({ signal, grid, cell }: { signal: string; grid: Grid
   const partition = data?.partitions.find((each) => each.value === value);
   const run = partition?.active_run ?? partition?.failed_run ?? partition?.producer;
   return (
-    <p className="details grow">
-      <b>
-        {column?.date ?? value} {rowLabel(grid, row)}
-      </b>
-      <span className={`st ${kind}`}>
-        <i className={`g ${kind}`} />
-        {word}
-      </span>
-      {run && (
-        <a className="link" href={runHref(run)}>
-          {run.workflow_id}/{run.workflow_instance_id}
-        </a>
-      )}
-      {partition?.time && (
-        <span className="soft">
-          updated <Time at={partition.time} />
+    <div className="partition">
+      <div className="details">
+        <b>
+          {column?.date ?? value} {rowLabel(grid, row)}
+        </b>
+        <span className={`st ${kind}`}>
+          <i className={`g ${kind}`} />
+          {partition?.withdrawn ? `${word}, withdrawn` : word}
         </span>
+        {run && (
+          <a className="link" href={runHref(run)}>
+            {run.workflow_id}/{run.workflow_instance_id}
+          </a>
+        )}
+        {partition?.seq_id && (
+          <a className="link" href={versionHref(signal, partition.seq_id)}>
+            version {partition.seq_id}
+          </a>
+        )}
+        {partition?.time && (
+          <span className="soft">
+            updated <Time at={partition.time} />
+          </span>
+        )}
+        {partition && <span className="soft">{detailsText(partition)}</span>}
+        {data && !!(partition?.seq_id ?? partition?.checks?.length) && (
+          <Withdraw signal={signal} params={{ [data.key]: value, ...grid.rows[row] }} />
+        )}
+      </div>
+      <Inputs inputs={partition?.inputs} />
+      {partition?.checks && (
+        <ul aria-label="Results for this partition">
+          {partition.checks.map((check, i) => (
+            <CheckItem key={i} check={check} />
+          ))}
+        </ul>
       )}
-      {partition && <span className="soft">{detailsText(partition)}</span>}
-    </p>
+    </div>
   );
 }

@@ -128,15 +128,15 @@ export function GridView({ grid, lines, active, selection, onChange }: Props) {
         <div role="rowheader" className="cut" title={label}>
           <span className="dim">{band || (!label && 'Values')}</span> {label}
         </div>
-        {slots.map(({ column: { value, date = value, states }, slot, text }) => {
+        {slots.map(({ column: { value, date = value, states, check_failed }, slot, text }) => {
           const { kind, word } = STATES[states.charAt(row)] ?? {};
-          const name = `${[date, label].join(' ').trim()}: ${word}`;
+          const name = `${[date, label].join(' ').trim()}: ${word}${check_failed ? `, failed check${label && ` in ${date}`}` : ''}`;
           return (
             <div
               key={value}
               id={value === active.value && row === active.row ? activeId : undefined}
               role="gridcell"
-              className={`part is-${kind}`}
+              className={`part is-${kind} ${check_failed ? 'has-failed-check' : ''}`}
               style={{ gridColumn: slot - firstSlot + 2 }}
               title={name}
               aria-label={name}

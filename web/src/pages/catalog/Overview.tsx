@@ -1,15 +1,14 @@
 import type { CatalogEntry, CatalogWorkflow } from '../../api/types';
-import { plural, relative } from '../../lib/format';
-import { placeHref, runHref, workflowHref } from '../../lib/links';
+import { plural } from '../../lib/format';
+import { runHref, workflowHref } from '../../lib/links';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
 import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
 import { Warnings } from '../../ui/Warnings';
+import { CheckItem } from './CheckItem';
 import { checksText, entryHref } from './entry';
 import { PartitionsPanel } from './PartitionsPanel';
-
-const CHECK_KINDS = { failed: 'fail', warned: 'wait', passed: 'ok' };
 
 function Workflows({
   title,
@@ -64,29 +63,8 @@ function Checks({ entry }: { entry: CatalogEntry }) {
   return (
     <Panel title="Checks" aside={checksText(entry)}>
       <ul>
-        {entry.checks.map(({ name, status, message, run, step_id, time }, i) => (
-          <li key={i}>
-            <i className={`g ${CHECK_KINDS[status]}`} role="img" aria-label={status} />
-            <div className="grow">
-              <a
-                className="strong"
-                href={placeHref({
-                  workflow: run.workflow_id,
-                  instance: run.workflow_instance_id,
-                  run: run.workflow_run_id,
-                  path: [step_id],
-                })}
-              >
-                {name}
-              </a>
-              <p className="note">{message}</p>
-            </div>
-            {time > 0 && (
-              <span className="soft when">
-                <Time at={time} format={relative} />
-              </span>
-            )}
-          </li>
+        {entry.checks.map((check, i) => (
+          <CheckItem key={i} check={check} />
         ))}
         {!entry.checks.length && <li className="soft">No results of SQL checks or dbt tests.</li>}
       </ul>
@@ -94,24 +72,31 @@ function Checks({ entry }: { entry: CatalogEntry }) {
   );
 }
 
+function Links({ label, entries = [] }: { label: string; entries: CatalogEntry['inputs'] }) {
+  if (!entries.length) return null;
+  return (
+    <p className="related soft">
+      {label}
+      {entries.map((other) => (
+        <a key={other.id} className="link" href={entryHref(other)}>
+          {other.name}
+        </a>
+      ))}
+    </p>
+  );
+}
+
 /** The health of a signal or a table. A table has the partitions of its signals. */
 export function Overview({ entry }: { entry: CatalogEntry }) {
-  const { late, related, source_type } = entry;
+  const { description, inputs, late, related, source_type } = entry;
   const chosen = useUrlQuery().signal ?? late?.signal;
   const signals = (entry.kind === 'signal' ? [entry] : related).map(({ name }) => name);
   const signal = signals.find((name) => name === chosen) ?? signals[0];
   return (
     <>
-      {related.length > 0 && (
-        <p className="related soft">
-          {entry.kind === 'signal' ? 'Announces' : 'Announced by'}
-          {related.map((other) => (
-            <a key={other.id} className="link" href={entryHref(other)}>
-              {other.name}
-            </a>
-          ))}
-        </p>
-      )}
+      {description && <p className="description">{description}</p>}
+      <Links label="Made from" entries={inputs} />
+      <Links label={entry.kind === 'signal' ? 'Announces' : 'Announced by'} entries={related} />
       {late && (
         <div className="why bad">
           <i className="g fail" />

@@ -41,10 +41,10 @@ function declarationText({ partitions, timezone, calendar, freshness }: SignalDe
     .join(', ');
 }
 
-/** The newest partition that needs a run, or else the newest. */
+/** The newest partition that needs a run or has failed a check, or else the newest. */
 function initialCell({ columns }: Grid): Cell {
   const { value = '', states = '' } =
-    columns.find((column) => needsRun(column.states)) ?? columns[0] ?? {};
+    columns.find((column) => needsRun(column.states) || column.check_failed) ?? columns[0] ?? {};
   return { value, row: Math.max(0, states.split('').findIndex(needsRun)) };
 }
 
@@ -67,7 +67,8 @@ function Partitions({
     () =>
       linesOf(grid).filter(
         ({ row, slots }) =>
-          !hidesComplete || slots.some(({ column }) => column.states[row] !== 'p'),
+          !hidesComplete ||
+          slots.some(({ column }) => column.states[row] !== 'p' || column.check_failed),
       ),
     [grid, hidesComplete],
   );
@@ -89,6 +90,12 @@ function Partitions({
               {count(totals[letter] ?? 0)} {word}
             </span>
           ))}
+          {grid.columns.some((column) => column.check_failed) && (
+            <span>
+              <i className="part has-failed-check" />
+              failed check
+            </span>
+          )}
           {isLoadingMore && <span className="dim">Loading older partitions…</span>}
         </p>
         <CheckField
@@ -109,8 +116,7 @@ function Partitions({
         <Empty title="All partitions are present" />
       )}
       <div className="tools last">
-        <CellDetails signal={signal} grid={grid} cell={active} />
-        <span className="note">
+        <span className="note grow">
           {selected.length
             ? `${count(selected.reduce((sum, [, n]) => sum + n, 0))} selected`
             : 'Click or drag to select'}
@@ -136,6 +142,7 @@ function Partitions({
           Run {target}…
         </button>
       </div>
+      <CellDetails signal={signal} grid={grid} cell={active} />
     </>
   );
 }

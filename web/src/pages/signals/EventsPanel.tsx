@@ -45,7 +45,15 @@ function Unblocked({ signal, event }: { signal: string; event: SignalEvent }) {
   );
 }
 
-export function EventsPanel({ signal, events }: { signal: SignalName; events: SignalEvent[] }) {
+export function EventsPanel({
+  title,
+  signal,
+  events,
+}: {
+  title: string;
+  signal: SignalName;
+  events: SignalEvent[];
+}) {
   const { shown, area, notice } = useSteadyRows(events, ({ seq_id }) => String(seq_id));
   const { kept = 0, last_event } = signal;
   const latest = last_event?.seq_id ?? 0;
@@ -66,7 +74,7 @@ export function EventsPanel({ signal, events }: { signal: SignalName; events: Si
     </>
   );
   return (
-    <Panel title="Last events" aside={aside}>
+    <Panel title={title} aside={aside}>
       {shown.length ? (
         <table {...area}>
           <thead>
@@ -83,7 +91,7 @@ export function EventsPanel({ signal, events }: { signal: SignalName; events: Si
               <tr key={key}>
                 <td className="num dim wide">{row.seq_id}</td>
                 <td className="mono cut" title={paramsText(row)}>
-                  {paramsText(row)}
+                  {row.withdrawn && <span className="st wait">withdrawn</span>} {paramsText(row)}
                 </td>
                 <td className="soft cut">
                   <Time at={row.time} />

@@ -68,7 +68,7 @@ export function LineagePanel({ lineage }: { lineage: Lineage }) {
           className: !disabled && [from, to].includes(focus) ? 'hot' : '',
           label: ['reads', 'writes', 'calls'].includes(kind)
             ? step_id?.replace(/^(.{7}).{2,}/, '$1…')
-            : last_time
+            : last_time && kind !== 'feeds'
               ? shortTime(last_time)
               : '',
         },

@@ -45,6 +45,12 @@ function LineagePage({ focus }: { focus: string }) {
   });
   const entry = isGone(catalog.error) ? undefined : catalog.data;
   const name = own?.name ?? entry?.name ?? focus.replace(/^(signal|workflow|dataset|source):/, '');
+  const versions = useApi(own?.kind === 'dataset' && !!own.table && '/lineage', {
+    query: { focus: `signal:${own?.table}`, hops: 1, event },
+    keep: true,
+  }).data;
+  const history = versions?.events?.length ? versions : query.data;
+  const signal = history?.nodes.find((node) => node.id === history.focus);
   const isSignal = focus.startsWith('signal:') || own?.kind === 'signal';
   return (
     <Page
@@ -75,8 +81,14 @@ function LineagePage({ focus }: { focus: string }) {
         {(lineage) => (
           <>
             <LineagePanel lineage={lineage} />
-            <div className={lineage.events && 'cols'}>
-              {own && lineage.events && <EventsPanel signal={own} events={lineage.events} />}
+            <div className={history?.events && 'cols'}>
+              {signal && history?.events && (
+                <EventsPanel
+                  title={isSignal ? 'Last events' : 'Versions'}
+                  signal={signal}
+                  events={history.events}
+                />
+              )}
               <Dependants lineage={lineage} />
             </div>
           </>
