@@ -1,7 +1,7 @@
 import { useApi } from '../../api/queries';
 import type { Partition } from '../../api/types';
 import { useDebounced } from '../../lib/hooks';
-import { queryString, runHref, signalHref } from '../../lib/links';
+import { runHref, signalHref } from '../../lib/links';
 import { Time } from '../../ui/Time';
 import { paramsText } from '../signals/lineage';
 import { CheckItem } from './CheckItem';
@@ -27,15 +27,13 @@ function detailsText({ parts, causes = [], partial_input }: Partition) {
     .join('; ');
 }
 
-const versionHref = (signal: string, event?: number) => signalHref(signal) + queryString({ event });
-
 function Inputs({ inputs = [] }: Pick<Partition, 'inputs'>) {
   if (!inputs.length) return null;
   return (
     <p className="details soft">
       Made from
       {inputs.map((input, i) => (
-        <a key={i} className="link" href={versionHref(input.signal, input.seq_id)}>
+        <a key={i} className="link" href={signalHref(input.signal, { event: input.seq_id })}>
           {input.signal} {paramsText(input)}
           {input.seq_id && `, version ${input.seq_id}`}
         </a>
@@ -73,7 +71,7 @@ export function CellDetails({ signal, grid, cell }: { signal: string; grid: Grid
           </a>
         )}
         {partition?.seq_id && (
-          <a className="link" href={versionHref(signal, partition.seq_id)}>
+          <a className="link" href={signalHref(signal, { event: partition.seq_id })}>
             version {partition.seq_id}
           </a>
         )}
