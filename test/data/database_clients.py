@@ -25,6 +25,9 @@ class Client:
     def place(self, table):
         return {"connection": self.connection, "table": table}
 
+    def cursor_value(self, table):
+        return self.run(f"select cursor_value from tutti_cursors where target_table = '{table}'")
+
     def rows(self, table, columns="*"):
         """Sorted, as lines with `|` between the cells."""
         return sorted(self.run(f"select {columns} from {table}").splitlines())

@@ -86,7 +86,7 @@ class Fork:
 
     def __init__(self, function, *arguments):
         context = multiprocessing.get_context("forkserver")
-        context.set_forkserver_preload(["copy_harness", "tutti._data.sql", "psycopg", "pymysql", "sqlalchemy", "sqlite3"])
+        context.set_forkserver_preload(["copy_harness", "tutti._data.sql", "psycopg", "pymysql", "sqlalchemy", "sqlite3", "pyiceberg.catalog.sql"])
         self._process = context.Process(target=function, args=arguments, daemon=True)
         with mock.patch.dict(os.environ, PYTHONPATH=os.pathsep.join(sys.path)):
             self._process.start()

@@ -1,5 +1,6 @@
 """Iceberg and Delta tables, read and written only with the public functions of their libraries. DuckDB runs the SQL of the tests."""
 
+import json
 import re
 import shutil
 
@@ -13,6 +14,7 @@ LAKES = ["iceberg", "delta"]
 
 
 class LakeClient(Client):
+    has_checks = False
     run = FileClient.run
     texts = DuckdbClient.texts
 
@@ -58,6 +60,12 @@ class IcebergClient(LakeClient):
     def drop(self, name):
         self.catalog.drop_table(f"sales.{name}")
 
+    def rename(self, name, new):
+        self.catalog.rename_table(f"sales.{name}", f"sales.{new}")
+
+    def cursor_value(self, name):
+        return json.loads(self.table(name).properties["tutti.cursors"])[0]["cursor_value"]
+
     def commit_count(self, name):
         return len(self.table(name).snapshots())
 
@@ -89,6 +97,13 @@ class DeltaClient(LakeClient):
 
     def drop(self, name):
         shutil.rmtree(self.root / name)
+
+    def rename(self, name, new):
+        (self.root / name).rename(self.root / new)
+
+    def cursor_value(self, name):
+        (file,) = (self.root / name).glob("_tutti/cursors-*")
+        return json.loads(file.read_text())[0]["cursor_value"]
 
     def commit_count(self, name):
         return self.table(name).version() + 1

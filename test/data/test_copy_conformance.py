@@ -6,7 +6,7 @@ import signal
 import pytest
 from database_clients import DATABASES, client_of
 
-from tutti._data.copy.databases import target as writer
+from tutti._data.copy.incremental import Increment
 
 OLD = ["1|1|a", "2|2|b"]
 NEW = "id,day,name\n3,2,c\n4,2,d\n"
@@ -46,13 +46,13 @@ def test_a_failure_changes_nothing_and_a_commit_is_not_repeated(copy, database, 
 @pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGKILL], ids=["stop", "kill"])
 @pytest.mark.parametrize("mode", MODES)
 def test_an_interruption_changes_nothing(copy, database, table, mode, how):
-    """After a kill just before its commit, a step can find out only from PostgreSQL whether it has committed."""
+    """After a kill just before its commit, a step can find out only from PostgreSQL or a lake table whether it has committed."""
     settings, content, expected = MODES[mode]
     target, source = create(database, table), copy.file(content)
     database.release()
     code, earlier = copy.interrupted(how, source, target, **settings)
     assert (code, database.rows(table)) == (143 if how == signal.SIGTERM else -how, OLD)
-    if how == signal.SIGKILL and database.kind != "postgresql":
+    if how == signal.SIGKILL and database.kind not in ("postgresql", "iceberg", "delta"):
         assert "may have committed" in copy.error(source, target, earlier=earlier, **settings)
         earlier = copy.external_ids[-1]
     copy(source, target, earlier=earlier, **settings)
@@ -90,7 +90,7 @@ def test_a_cursor_copies_each_row_once(copy, database, table):
     assert load((4, 4), preview=True)[1] == "2026-01-03"
     assert load() == (1, "2026-01-04")
     assert database.rows(f"{table}_copy", "id") == ["1", "2", "2", "3", "4"]
-    assert database.run(f"select cursor_value from tutti_cursors where target_table = '{table}_copy'") == "2026-01-04 10:00:00"
+    assert database.cursor_value(f"{table}_copy") == "2026-01-04 10:00:00"
     assert load(cursor={"reset": True, "start": "2026-01-04"}) == (1, "2026-01-04")
     database.run(f"drop table {table}_copy")
     assert load() == (6, "2026-01-04")
@@ -105,10 +105,14 @@ def test_a_cursor_belongs_to_one_source(copy, database, table, monkeypatch):
     copy({"path": "other.csv"}, target, cursor={"column": "id", "name": "in.csv"}, **settings)
     assert database.rows(table) == ["5", "6"]
 
-    write = writer.write
-    monkeypatch.setattr(writer, "write", lambda *arguments: (database.run("update tutti_cursors set load_id = 'other'"), write(*arguments)))
+    def overtaken(*arguments, select=Increment.select):
+        monkeypatch.setattr(Increment, "select", select)
+        copy(copy.file("id\n8\n", "other.csv"), target, cursor={"column": "id", "name": "in.csv"}, **settings)
+        return select(*arguments)
+
+    monkeypatch.setattr(Increment, "select", overtaken)
     assert "another load" in copy.error(copy.file("id\n7\n"), target, cursor={"column": "id"}, **settings)
-    assert database.rows(table) == ["5", "6"]
+    assert database.rows(table) == ["5", "6", "8"]
 
 
 def test_a_renamed_table_is_not_appended_again(copy, database, table):
@@ -177,6 +181,9 @@ LIMITS = {
     "sqlite": {"decimal(30, 10)": "12345678901234567890.5", "real": "0.12345678901234567891", "string": "007"},
     "duckdb": {"timestamp_s": "2026-12-31 23:59:59.7", "float": "16777217.25", "integer[]": "[1.5]", "uuid": "x", "ubigint": "-1",
                "struct(a decimal(3, 1))": '{"a": 1.25}', "struct(a integer)": '{"a": 1, "b": 2}', "float[]": "[16777217.25]"},
+    **{kind: {"integer": "3000000000", "float": "16777217.25", "decimal(4, 1)": "1.25", "timestamp": "2026-12-31 23:59:59.9999999",
+              "integer[]": "[1.5]", "float[]": "[16777217.25]", "struct(a decimal(3, 1))": '{"a": 1.25}', "struct(a integer)": '{"a": 1, "b": 2}'}
+       for kind in ("iceberg", "delta")},
     "clickhouse": {"UInt8": "256", "UInt64": str(2**64), "UInt128": "-1", "Float32": "1234567.89", "Decimal(4, 1)": "1.25", "Date": "1969-12-31",
                    "Date32": "9999-12-31", "DateTime": "2026-12-31 23:59:59.7", "DateTime('UTC')": "2107-01-01T00:00:00Z"},
     "trino": {"integer": "3000000000", "real": "1234567.89", "decimal(4, 1)": "1.25", "timestamp(6)": "2026-12-31 23:59:59.9999999",

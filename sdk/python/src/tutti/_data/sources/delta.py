@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from tutti._data import lakes, s3
+from tutti._data import datasets, lakes, s3
 from tutti._data.drivers import require
 from tutti._data.errors import DataError
 from tutti._data.sources.check import Check, Findings, digest
@@ -21,10 +21,9 @@ class _Log:
         if self._connection:
             self._bucket, self._root = s3.locate_directory(self._connection, check.settings.get("path", ""))
             self._client = s3.client(self._connection)
-            self.dataset = f"s3://{self._bucket}", self._root.rstrip("/") or "/"
         else:
             self._root = f"{self._uri}/"
-            self.dataset = "file", self._uri
+        self.dataset = datasets.at_location(self._uri)[:2]
 
     def commit(self, version: int) -> str | None:
         """None if there is no such commit."""

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import json
-import urllib.parse
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from tutti._data import lakes
+from tutti._data import datasets, lakes
 from tutti._data.drivers import require
 from tutti._data.errors import DataError
 from tutti._data.sources.check import Check, Findings
@@ -22,10 +21,7 @@ _ADDED, _DELETED = 1, 2  # statuses of manifest entries
 
 def run(check: Check) -> Findings:
     table = _load_table(check)
-    location = urllib.parse.urlsplit(table.location())
-    is_remote = bool(location.netloc)
-    findings = Findings(check, f"{location.scheme}://{location.netloc}" if is_remote else "file",
-                        location.path.lstrip("/") if is_remote else location.path, has_backlog=True)
+    findings = Findings(check, *datasets.at_location(table.location())[:2], has_backlog=True)
     position = Position(**check.cursor) if check.cursor else _first_position(check, table)
     findings.cursor = position.to_cursor()
     target = table.snapshot_by_id(position.target) or table.current_snapshot()
