@@ -100,7 +100,7 @@ def test_an_empty_column_gets_the_type_of_its_first_values_unless_it_is_declared
 def test_widening_keeps_stored_values_and_accepts_no_bad_cell(copy, database, table):
     target, settings = database.place(table), {"mode": "append", "evolve": True}
     copy(copy.file("n,zip\n9007199254740993,10115\n"), target, **settings)
-    assert "has a fraction" in copy.error(copy.file("n,zip\n0.5,1\n"), target, mode="append")
+    assert "integer. Set copy.evolve" in copy.error(copy.file("n,zip\n0.5,1\n"), target, mode="append")
     assert 'row 3, column "n": "oops"' in copy.error(copy.file("n,zip\n0.5,1\noops,2\n"), target, **settings)
     assert "looks like an identifier" in copy.error(copy.file("n,zip\n0.5,01067\n"), target, **settings)
     assert types_of(database, table) == {"n": "integer", "zip": "integer"}
@@ -166,6 +166,11 @@ def test_a_cursor_on_the_file_name_loads_each_file_once_despite_the_load_time(co
     assert database.rows(f"{target['table']} where loaded > '2020-01-01'", "day") == ["2026-01-01", "2026-01-02"]
 
 
+def test_a_marker_for_all_columns_warns_in_one_that_is_declared_as_text(copy, capsys):
+    copy.records(copy.file("country,n\nDE,NA\nNA,1\n", null_values=["NA"]), columns={"country": "text"})
+    assert capsys.readouterr().out.count('warning: from.null_values also applies to the text column "country"') == 1
+
+
 def test_markers_and_conventions_of_the_source_spare_other_columns(copy):
     source = copy.file("country;n\nNA;1,5\nDE;NA\n", null_values=["NA"], decimal=",")
     assert copy.records(source, null_values={"country": "[]"}, add_columns={"region": "NA", "tax": "0.190"}, columns={"tax": "float"}) == [
@@ -176,6 +181,7 @@ def test_markers_and_conventions_of_the_source_spare_other_columns(copy):
     ({"add_columns": {"ID": "1"}}, "has that column"),
     ({"add_columns": {"a": "today()"}}, "unknown function"),
     ({"add_columns": {"a": "file_name(x_*.csv)"}}, "in.csv does not match"),
+    ({"add_columns": {"day": ":day"}, "params": {"day": 1}}, "write $day"),
     ({"rename": {"n": "a", "name": "a"}}, 'two columns named "a"'),
     ({"null_values": {"other": ["NA"]}}, 'copy.null_values names "other"'),
     ({"newest": "name"}, "has the type text"),

@@ -66,6 +66,36 @@ def test_the_guide(node, tmp_path, monkeypatch):
     assert download(node, "large_sales", "large.csv") == b"id,zip,total,day,dollars\n1,01067,1234.5,2026-01-15,$a $$\n"
 
 
+DAILY_LOAD = """
+import tutti
+
+@tutti.workflow(edition=2)
+def copy_daily_python(day: str = "20260103") -> int:
+    load = tutti.copy({"path": f"DIRECTORY/{day}.csv"}, {"connection": "copy-daily", "table": "stock"}, mode="replace", where="day = :day",
+                      add_columns={"day": day}, columns={"day": "date"}, null_values={"Rate %": ["NA", "0.50"]})
+    return load().row_count
+"""
+
+
+def test_a_table_follows_daily_files_in_yaml_and_python(node, tmp_path, monkeypatch):
+    for day, content in enumerate(["id,Rate %\n1,10\n2,NA\n", "id,Rate %\n3,10.5\n4,0.50\n", "id,Rate %,note\n5,NA,x\n"], 20260101):
+        (tmp_path / f"{day}.csv").write_text(content)
+    node.push(f"connection: {{name: copy-daily, url: 'sqlite:///{tmp_path}/daily.db'}}")
+    settings = (f"from: {{path: '{tmp_path}/${{day}}.csv'}}, to: {{connection: copy-daily, table: stock}}, mode: replace, where: 'day = :day', "
+                "add_columns: {day: $day}, columns: {day: date}, null_values: {Rate %: [NA, 0.50]}")
+    node.run("tutti: 2\n" + workflow("copy-daily", *(f"id: {name}, params: {{day: {day}}}, copy: {{{settings}, preview: {name == 'look'}}}"
+                                                     for name, day in (("first", 20260101), ("look", 20260102), ("second", 20260102)))))
+    assert "retype from integer" in node.tutti("logs", "copy-daily", "latest", "look").stdout
+    monkeypatch.setenv("TUTTI_PYTHON", sys.executable)
+    monkeypatch.setenv("PYTHONPATH", str(ROOT / "sdk/python/src"))
+    (tmp_path / "project").mkdir()
+    (tmp_path / "project/flow.py").write_text(DAILY_LOAD.replace("DIRECTORY", str(tmp_path)))
+    node.tutti("run", tmp_path / "project/flow.py")
+    assert sqlite3.connect(tmp_path / "daily.db").execute("select * from stock order by id").fetchall() == [
+        (1, 10, "2026-01-01", None), (2, None, "2026-01-01", None), (3, 10.5, "2026-01-02", None), (4, None, "2026-01-02", None),
+        (5, None, "2026-01-03", "x")]
+
+
 def test_a_target_is_a_file_of_the_run_and_a_bad_cell_is_final(node, tmp_path):
     (tmp_path / "in.csv").write_text("Order no.,type,value\n1,a,2\nx,b,3\n")
     names = "rename: {Order no.: id, type: kind, value: amount}"

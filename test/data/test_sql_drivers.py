@@ -341,6 +341,15 @@ def test_a_check_does_not_take_a_quantity_for_a_label(step, kind, value):
     assert "cannot check the column" in str(step.failure(f"{prepare} select 5 as n, {value}", expect={"min": 1}))
 
 
+@pytest.mark.parametrize("kind", ["sqlite", "postgresql"])
+def test_a_check_does_not_pass_on_numbers_that_were_compared_as_text(step, capsys):
+    rows = "from (select '9.5' as refund, '20260105' as day union select '1200', '20260106') as r"
+    for column in ("max(refund) as top", "max(refund)"):
+        assert "compared its numbers as text" in str(step.failure(f"select count(*) as n, {column} {rows}", expect={"max": 1000}))
+    assert step(f"select count(*) as n, refund, max(day) as latest {rows} group by refund", expect={"max": 1000})["check_passed"][1]
+    assert "the column refund is text" in capsys.readouterr().err
+
+
 @pytest.mark.parametrize("kind", ["sqlite"])
 def test_a_pragma_that_the_transaction_ignores_gets_a_warning(step, capsys):
     for transaction in (True, False):

@@ -62,6 +62,8 @@ def _is_function(text: str) -> bool:
 
 
 def _value(name: str, text: str, file: str, settings: Settings, now: datetime.datetime) -> str:
+    if text.startswith(":") and text[1:] in settings.params:
+        raise DataError(f'copy.add_columns has {text} for "{name}", but only SQL binds params; write ${text[1:]}, or pass the value in Python')
     if not _is_function(text):
         return text
     if text == "now()":

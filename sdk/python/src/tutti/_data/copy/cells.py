@@ -81,6 +81,7 @@ class CellReader:
         self._options = rows.location
         own_markers = rows.columns[index].null_values
         self._null_values = rows.location.null_values if own_markers is None else own_markers
+        self._reports_markers = own_markers is None
         self._is_canonical = rows.columns[index].type not in ("", "text")
         self._is_declared_number = bool(rows.declared_types) and rows.declared_types[index].startswith(tuple(_CHARACTERS))
         self._zone = zoneinfo.ZoneInfo(self._options.timezone) if self._options.timezone else None
@@ -127,8 +128,10 @@ class CellReader:
             return array
         if own_type == "boolean" and column.type in _CHARACTERS:
             array = array.cast(pa.bool_()).cast(pa.int8())
-        array = self.without_nulls(to_text(array))
+        null_count, array = array.null_count, self.without_nulls(to_text(array))
         if column.type == "text":
+            if self._reports_markers and self._null_values and array.null_count > null_count and not column.is_untyped:
+                self._report_markers()
             return self._text(array)
         if column.type == own_type:
             return array
@@ -149,6 +152,13 @@ class CellReader:
                 error.position = pc.index(array, text).as_py()
                 raise
         return strings(values).take(encoded.indices)
+
+    def _report_markers(self) -> None:
+        """A marker for missing numbers can be a value elsewhere, as NA is the code of Namibia."""
+        self._reports_markers = False
+        is_declared = bool(self.rows.declared_types and self.rows.declared_types[self.index])
+        print("warning: " * is_declared + f'from.null_values also applies to the text column "{self.rows.columns[self.index].name}"; '
+              "copy.null_values can give it its own list")
 
     def _check_identifiers(self, array: Array, type_name: str) -> None:
         for text in identifiers(array).unique().to_pylist():

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 
 from tutti._data.copy import conversion
 from tutti._data.copy.conventions import Conventions
-from tutti._data.copy.plan import Target
+from tutti._data.copy.plan import Plan, Target
 from tutti._data.copy.rows import CellError, Column, Rows
 
 # In the order of preference. Text holds any bad cell, so it has to be declared.
@@ -29,6 +30,16 @@ def changes(rows: Rows, matched: list[Column], key: list[int], target: Target, c
         found[index] = _widened(rows, index, matched[index], target, conventions, error)
         narrow.remove(index)
     return {index: dataclasses.replace(new, name=matched[index].name, not_null=matched[index].not_null) for index, new in found.items()}
+
+
+def would_widen(plan: Plan, error: CellError) -> bool:
+    """Whether `copy.evolve` is the remedy for a cell. It does not ask the target, whose transaction may have failed."""
+    target = dataclasses.replace(plan.target, can_retype=lambda old, new: True)
+    for index, (source, planned) in enumerate(zip(plan.source.columns, plan.columns, strict=False)):
+        if source.name == error.column and planned.action == "copy" and index not in plan.key and _may_widen(planned.column, source):
+            with contextlib.suppress(CellError):
+                return bool(_widened(plan.source, index, planned.column, target, Conventions(plan.source), error))
+    return False
 
 
 def _may_widen(column: Column, source: Column) -> bool:

@@ -77,7 +77,7 @@ def _check_entries(resolved: Rows, settings: Settings) -> None:
             raise unknown_column(resolved, option, name)
         for similar in difflib.get_close_matches(fold(name), others, 1, _MISSPELLING_SIMILARITY):
             raise DataError(f'{unknown_column(resolved, option, name)}. If "{others[similar]}" is not meant, set its type in copy.columns')
-        print(f'warning: copy.{option} names "{name}", which {resolved.name} does not have')
+        print("warning: " * (settings.columns.get(name) == "skip") + f'copy.{option} names "{name}", which {resolved.name} does not have')
 
 
 def unknown_column(resolved: Rows, option: str, name: str) -> DataError:

@@ -7,12 +7,12 @@ import os
 import tempfile
 
 from tutti._data import connection, database_file, datasets, drivers, transaction
-from tutti._data.copy import conversion, planning, where
+from tutti._data.copy import conversion, planning, retyping, where
 from tutti._data.copy.databases.cursor_store import Move, open_store
 from tutti._data.copy.databases.table import Table
 from tutti._data.copy.databases.tables import open_table
 from tutti._data.copy.plan import Plan, type_text
-from tutti._data.copy.rows import Rows
+from tutti._data.copy.rows import CellError, Column, Rows
 from tutti._data.copy.settings import Location, Settings
 from tutti._data.copy.tally import Tally
 from tutti._data.errors import DataError
@@ -67,20 +67,32 @@ def _load(table: Table, rows: Rows, settings: Settings, tally: Tally) -> None:
     existing = table.columns()
     if existing is None and not rows.columns:
         return
-    # An append takes no lock, unless it changes the columns. Another load may have done that while this one waited.
-    plan = planning.make(rows, table.describe(existing), settings) if existing is None or (settings.mode == "append" and not settings.cursor) else None
-    if plan is None or plan.added or plan.retyped:
-        table.lock()
-        current = table.columns()
-        if plan is None or plan.retyped or current != existing:
-            plan = planning.make(rows, table.describe(current), settings)
+    plan = _locked_plan(table, existing, rows, settings)
     rows = tally.follow(plan)
     if plan.creates or plan.added or plan.retyped:
         _define(table, plan)
         # The new definitions have limits too.
         rows = conversion.convert(rows, conversion.match_columns(rows, table.columns() or [], plan.target.name), settings.key)
     table.newest = None if plan.newest is None else rows.columns[plan.newest]
-    table.write(rows, replaces=settings.mode == "replace", key=plan.key, where=condition)
+    try:
+        table.write(rows, replaces=settings.mode == "replace", key=plan.key, where=condition)
+    except CellError as error:
+        if table.RETYPES and not settings.evolve and retyping.would_widen(plan, error):
+            raise DataError(f"{error}. Set copy.evolve to widen the column") from None
+        raise
+
+
+def _locked_plan(table: Table, existing: list[Column] | None, rows: Rows, settings: Settings) -> Plan:
+    """An append takes no lock, unless it changes the columns. Another load may have done that while this one waited."""
+    plan = None
+    if existing is None or (settings.mode == "append" and not settings.cursor):
+        # Reading the table before the lock would deadlock with a load that alters it.
+        plan = planning.make(rows, dataclasses.replace(table.describe(existing), can_retype=lambda old, new: True), settings)
+        if not plan.added and not plan.retyped:
+            return plan
+    table.lock()
+    current = table.columns()
+    return plan if plan and not plan.retyped and current == existing else planning.make(rows, table.describe(current), settings)
 
 
 def _define(table: Table, plan: Plan) -> None:
