@@ -27,6 +27,19 @@ def test_overlapping_first_loads_of_a_partition_leave_its_rows_once(kind, reques
     assert database.run(f"select count(*) from {table}") == "20000"
 
 
+def test_overlapping_appends_change_the_columns_once(copy, postgres, tmp_path):
+    link = postgres.connection()
+    copy(copy.file("n,empty\n1,\n"), {"connection": link, "table": "evolved"}, mode="append")
+    entries = {"from": copy.file("n,empty,new\n1.5,2,3\n"), "to": {"connection": "db", "table": "evolved"}, "mode": "append", "evolve": True}
+    with concurrent.futures.ThreadPoolExecutor(2) as pool, psycopg.connect(postgres.url, password=link["options"].get("password")) as other:
+        other.execute("lock table evolved in share mode")
+        loads = [pool.submit(lambda: Host(tmp_path, "tutti._data.copy.step:main", {"copy": entries}, {"TUTTI_CONNECTION_TO": link}).run())
+                 for _ in range(2)]
+        eventually(lambda: postgres.psql("select count(*) from pg_locks where not granted") == "2")
+    assert [load.result().message for load in loads] == ["", ""]
+    assert postgres.psql("select sum(n), sum(empty), sum(new) from evolved") == "4|4|6"
+
+
 @pytest.mark.parametrize("isolation", ["read\\ committed", "repeatable\\ read"])
 def test_a_replace_through_sqlalchemy_waits_for_another_writer(copy, postgres, isolation):
     postgres.psql("drop table if exists contended; create table contended (day int, n int)")

@@ -5,6 +5,7 @@ import csv
 import io
 import pathlib
 import re
+import sqlite3
 import sys
 
 import airportsdata

@@ -96,7 +96,8 @@ class Increment:
                 yield batch, values
 
         names = [column.name for column in source.columns]
-        kept = [own.origin for own, declared in zip(resolved.columns, resolved.declared_types, strict=True) if declared != "skip" and not own.is_added]
+        kept = [own.origin for own, declared in zip(resolved.columns, resolved.declared_types, strict=True)
+                if declared != "skip" and not own.is_added]
         earlier = json.loads(self._before.copied_rows) if self._before else {"columns": kept, "digests": []}
         copied = collections.Counter([] if self._cursor.lookback else earlier["digests"])
         highest = None

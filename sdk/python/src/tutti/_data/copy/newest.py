@@ -32,7 +32,10 @@ _OFFER = """
     WHERE (rank, file) < (?2, ?3) OR (rank, file) = (?2, ?3) AND digest <> ?4"""
 
 
-def column_index(rows: Rows, key: list[int], settings: Settings) -> int:
+def column_index(rows: Rows, key: list[int], target: Target, settings: Settings) -> int:
+    # Also in the first load, so that the step does not start to fail on the second day.
+    if settings.target and settings.target.table and not target.compares_newest and not target.stored:
+        raise DataError(f"copy.newest is not supported for the database of {target.name}; append the rows, and select the newest in a SQL step")
     (index,) = conversion.key_indexes(rows, [settings.newest], "newest")
     column = rows.columns[index]
     if index in key:
@@ -76,8 +79,7 @@ def _stored_ranks(columns: list[Column], target: Target) -> Iterator[tuple[str, 
     """`columns` are those of the key, and then the one that orders the rows."""
     if target.compares_newest or not {column.name for column in columns} <= {column.name for column in target.columns or []}:
         return
-    if target.stored is None:
-        raise DataError(f"copy.newest is not supported for {target.name}")
+    assert target.stored
     stored = target.stored()
     stored = conversion.convert(stored.select(conversion.key_indexes(stored, [column.name for column in columns])),
                                 [Column(column.name, column.type) for column in columns])

@@ -28,7 +28,7 @@ def make(rows: Rows, target: Target, settings: Settings) -> Plan:
     columns = [PlannedColumn("retype" if index in retyped else "copy" if column.name in existing else "add", column,
                              source.columns[index].origin, matched[index] if index in retyped else None)
                for index, column in enumerate(rows.columns)]
-    order = newest.column_index(rows, key, settings) if settings.newest else None
+    order = newest.column_index(rows, key, target, settings) if settings.newest else None
     return Plan(target, source, rows if order is None else newest.select(rows, key, order, target), columns + others, key, order, effect)
 
 
@@ -79,6 +79,12 @@ def _reject_possible_renaming(rows: Rows, added: list[Column], missing: list[Col
                         "map it in copy.rename. Otherwise set copy.new_columns to add")
 
 
+def _keeps_types(settings: Settings) -> bool:
+    """Whether the next load finds the types of this one."""
+    assert settings.target
+    return settings.target.is_table or (settings.target.format == "parquet" and (bool(settings.where) or settings.mode != "replace"))
+
+
 def _with_new_columns(rows: Rows, new: list[int], key: list[int], target: Target, settings: Settings) -> Rows:
     """Gives the new columns the types that the target declares."""
     if not new:
@@ -86,11 +92,9 @@ def _with_new_columns(rows: Rows, new: list[int], key: list[int], target: Target
     unprepared = rows.select(new)
     prepared = target.prepare_new(unprepared)
     columns = list(rows.columns)
-    keeps_types = settings.target and (settings.target.table or (settings.target.format not in ("csv", "jsonl", "xlsx", "")
-                                                                 and (settings.where or settings.mode != "replace")))
     for index, column in zip(new, prepared.columns, strict=True):
         columns[index] = dataclasses.replace(column, is_untyped=column.is_untyped and target.marks_untyped and index not in key)
-        if column.is_untyped and not columns[index].is_untyped and keeps_types:
+        if column.is_untyped and not columns[index].is_untyped and _keeps_types(settings):
             print(f'warning: the column "{column.name}" is empty, so it is text in {target.name}, also for later loads; set its type in copy.columns')
     if prepared.batches is unprepared.batches or len(new) == len(columns):
         return dataclasses.replace(prepared if len(new) == len(columns) else rows, columns=columns)

@@ -27,8 +27,9 @@ _UTC_COMMENT = "UTC"
 # A value that is invalid, too large or adjusted, or that violates a constraint.
 _ROW_ERRORS = frozenset({1048, 1062, 1264, 1265, 1292, 1299, 1366, 1367, 1406, 1416, 1452, 3140, 3819, 4025})
 _COLUMNS_QUERY = """
-    SELECT column_name, column_type, is_nullable = 'NO', coalesce(column_default, 'NULL') <> 'NULL' OR is_nullable = 'NO' AND column_default IS NOT NULL,
-           extra, column_comment FROM information_schema.columns
+    SELECT column_name, column_type, is_nullable = 'NO',
+           coalesce(column_default, 'NULL') <> 'NULL' OR is_nullable = 'NO' AND column_default IS NOT NULL, extra, column_comment
+    FROM information_schema.columns
     WHERE table_schema = coalesce({}, database()) AND table_name = {} ORDER BY ordinal_position"""
 # In MariaDB, JSON is LONGTEXT with a check that has the name of the column.
 _CHECKS_QUERY = """
@@ -87,7 +88,8 @@ class MysqlTable(Table):
         checked = {name for (name,) in self._catalog(_CHECKS_QUERY)}
         return [dataclasses.replace(_column_of(name, native, comment), not_null=bool(not_null), has_default=bool(has_default or extra),
                                     is_generated=re.search("(VIRTUAL|STORED) GENERATED", extra) is not None,
-                                    parses_json=native == "longtext" and name in checked, is_untyped=native == "longtext" and comment == UNTYPED_COMMENT)
+                                    parses_json=native == "longtext" and name in checked,
+                                    is_untyped=native == "longtext" and comment == UNTYPED_COMMENT)
                 for name, native, not_null, has_default, extra, comment in described] or None
 
     def lock(self) -> None:

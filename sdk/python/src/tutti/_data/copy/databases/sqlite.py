@@ -26,7 +26,8 @@ _TYPES = {"INT": "integer", "CHAR": "text", "CLOB": "text", "TEXT": "text", "REA
 _DECIMAL_TEXT = "DECIMAL_TEXT"  # SQLite treats it as TEXT. The name makes later loads read their cells as numbers.
 _UNTYPED_TEXT = "UNTYPED_TEXT"  # The same for a column that has had no value yet.
 _FRACTION = "iif(substr({0}, 20, 1) = '.', CAST(substr({0}, 20) AS REAL), 0)"  # Of a second, because julianday has only milliseconds.
-_INDEXED_QUERY = "SELECT count(*) FROM pragma_index_list(?1, ?2) AS i, pragma_index_info(i.name, ?2) AS c WHERE c.name = ?3 OR c.cid = -2 OR i.partial"
+_INDEXED_QUERY = """
+    SELECT count(*) FROM pragma_index_list(?1, ?2) AS i, pragma_index_info(i.name, ?2) AS c WHERE c.name = ?3 OR c.cid = -2 OR i.partial"""
 _TIME_TYPES = ("date", "timestamp", "timestamptz")
 _NUMBER = r"^\s*[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?\s*$"
 _REFERENCES_QUERY = """

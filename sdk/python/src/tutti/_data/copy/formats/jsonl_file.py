@@ -16,7 +16,22 @@ import pyarrow.compute as pc
 
 from tutti._data.copy.arrays import JsonNumber, canonical_text, data_bytes, joined, json_text, mapped, to_text, typed_if_possible
 from tutti._data.copy.formats import text_file
-from tutti._data.copy.rows import BATCH_BYTES, CELLS, COLUMNS_MAX, TYPED, Array, Batch, Column, Rows, arrow_type_of, batches_of, listing, padded, quoted, spool
+from tutti._data.copy.rows import (
+    BATCH_BYTES,
+    CELLS,
+    COLUMNS_MAX,
+    TYPED,
+    Array,
+    Batch,
+    Column,
+    Rows,
+    arrow_type_of,
+    batches_of,
+    listing,
+    padded,
+    quoted,
+    spool,
+)
 from tutti._data.copy.rows import text as column_text
 from tutti._data.copy.settings import Location
 from tutti._data.copy.values import JsonText, cell_value
