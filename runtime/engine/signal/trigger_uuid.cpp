@@ -1,6 +1,6 @@
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/model/ids.hpp"
-#include "runtime/model/json.hpp"
+#include "runtime/model/json/codec.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <array>
