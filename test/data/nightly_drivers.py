@@ -4,6 +4,7 @@ import os
 
 import pytest
 from harness import ROOT
+from test_copy_lakes import check_node
 
 
 @pytest.mark.parametrize("sandbox", ["off", "on"])
@@ -17,3 +18,9 @@ def test_an_environment_has_only_the_driver_that_a_connection_needs(start_node, 
     installed = [{path.name for path in packages.iterdir()} & {"psycopg", "duckdb", "sqlalchemy"}
                  for packages in node.data.glob("environments/*/lib/*/site-packages")]
     assert sorted(installed, key=sorted) == [{"duckdb"}, {"psycopg"}]
+
+
+def test_a_node_installs_the_libraries_of_lake_tables(start_node, tmp_path):
+    node = start_node("--uv", ROOT / "build/python/bin/uv", "--sandbox", "off", python="/usr/bin/python3")
+    check_node(node, tmp_path)
+    assert len(list(node.data.glob("environments/*/lib/*/site-packages/deltalake"))) == 1

@@ -251,6 +251,10 @@ def test_s3_encrypts_what_a_step_writes(copy, bucket, monkeypatch):
 
 
 def test_a_node_loads_both_formats_and_starts_a_consumer(node, tmp_path):
+    check_node(node, tmp_path)
+
+
+def check_node(node, tmp_path):
     iceberg, delta = IcebergClient(tmp_path), DeltaClient(tmp_path)
     node.ok("POST", "/connections", {"connection": {"name": "lake", "url": "iceberg://lake", **iceberg.connection["options"]}})
     (tmp_path / "in.csv").write_text("id\n1\n2\n")
