@@ -189,7 +189,6 @@ LIMITS = {
     "trino": {"integer": "3000000000", "real": "1234567.89", "decimal(4, 1)": "1.25", "timestamp(6)": "2026-12-31 23:59:59.9999999",
               "array(integer)": "[1.5]"},
     "snowflake": {"number(4, 1)": "1.25", "integer": "1.5", "varchar(2)": "abc", "float": "9007199254740993", "timestamp_ntz": "soon"},
-    "bigquery": {"int64": str(2**63), "numeric": "0.0000000001", "datetime": "2026-12-31 23:59:59.9999999"},
     "redshift": {"smallint": "40000", "real": "1234567.89", "varchar(2)": "語", "numeric(4, 1)": "1.25"},
 }
 

@@ -1,4 +1,4 @@
-"""The suites of Copy steps against Trino, the emulators of Snowflake and BigQuery, and PostgreSQL in the place of Redshift."""
+"""The suites of Copy steps against Trino, an emulator of Snowflake, and PostgreSQL in the place of Redshift."""
 
 import contextlib
 import functools
@@ -18,7 +18,6 @@ globals().update({name: test for suite in (test_copy_conformance, test_copy_ware
 LEFT_OUT = {
     "trino": [],
     "snowflake": ["unsettled_cursor"],
-    "bigquery": ["gets_its_type_later"],
     "redshift": ["gets_its_type_later", "unsettled_cursor"],
 }
 

@@ -1,20 +1,15 @@
-"""Trino, and the emulators of Snowflake and BigQuery, on loopback. tools/dev/warehouses installs them."""
+"""Trino, an emulator of Snowflake and a stand-in for Redshift, on loopback. tools/dev/warehouses installs them."""
 
 import contextlib
-import http.server
 import json
 import os
 import subprocess
-import threading
 import urllib.request
 
 import psycopg2
-import snowflake.connector
 import trino
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
-from google.auth.credentials import AnonymousCredentials
-from google.cloud import bigquery
 from harness import ROOT, eventually, free_address
 from postgres_harness import Postgres
 from skips import missing_from_conda
@@ -96,6 +91,8 @@ def trino_server(folder):
 
 class SnowflakeClient(WarehouseClient):
     def __init__(self, address):
+        import snowflake.connector
+
         options = {"private_key": private_key(), "host": "127.0.0.1", "port": int(address.partition(":")[2]), "protocol": "http"}
         super().__init__("snowflake", {"name": "dwh", "kind": "snowflake", "url": "snowflake://etl@acme/dwh/shop", "options": options})
         os.environ["SNOWFLAKE_DISABLE_PLATFORM_DETECTION"] = "true"
@@ -114,41 +111,6 @@ def snowflake_server(folder):
         client = SnowflakeClient(address)
         with contextlib.closing(client.link):
             yield client
-
-
-class BigqueryClient(WarehouseClient):
-    SPELLINGS = ((r"varchar(\(\d+\))?", "string"), ("timestamp null", "datetime"), (r"update \w+ set \w+ = '\w+'$", r"\g<0> where true"))
-
-    def __init__(self, address, token_uri):
-        key = {"project_id": "acme", "client_email": "etl@example.com", "private_key": private_key(), "token_uri": token_uri}
-        super().__init__("bigquery", {"name": "dwh", "kind": "bigquery", "url": "bigquery://acme/shop",
-                                      "options": {"credentials": json.dumps(key), "endpoint": f"http://{address}"}})
-        self._link = bigquery.Client("acme", AnonymousCredentials(), client_options={"api_endpoint": f"http://{address}"},
-                                     default_query_job_config=bigquery.QueryJobConfig(default_dataset="acme.shop"))
-        self._link.create_dataset("shop")
-
-    def fetch(self, statement):
-        return [row.values() for row in self._link.query_and_wait(statement, retry=None, job_retry=None)]
-
-
-class _Tokens(http.server.BaseHTTPRequestHandler):
-    def do_POST(self):
-        self.rfile.read(int(self.headers["Content-Length"]))
-        self.send_response_only(200)
-        self.end_headers()
-        self.wfile.write(b'{"access_token": "test", "expires_in": 3600}')
-
-
-@contextlib.contextmanager
-def bigquery_server(folder):
-    address = free_address()
-    command = [ROOT / "build/bqemulator/bin/bqemulator", "start", "--rest-port", address.partition(":")[2], "--grpc-port", "0", "--project", "acme"]
-    with _running(command, folder, f"http://{address}/"), http.server.HTTPServer(("127.0.0.1", 0), _Tokens) as tokens:
-        threading.Thread(target=tokens.serve_forever, daemon=True).start()
-        try:
-            yield BigqueryClient(address, f"http://127.0.0.1:{tokens.server_port}/token")
-        finally:
-            tokens.shutdown()
 
 
 class RedshiftClient(WarehouseClient):

@@ -22,8 +22,6 @@ class Driver(Warehouse):
                 arguments["credentials_info"] = {"type": "service_account", **(json.loads(key) if isinstance(key, str) else key)}
             except (ValueError, TypeError):
                 raise self.connection.error("the option credentials must be the JSON key of a service account") from None
-        if endpoint := options.pop("endpoint", None):
-            arguments["client_options"] = {"api_endpoint": endpoint}
         location = options.pop("location", None)
         try:
             return super()._create_engine(url, options, location=location, **arguments)
