@@ -37,6 +37,7 @@ def staged_name(index: int) -> str:
 
 @dataclasses.dataclass(frozen=True)
 class Change:
+    rows: Rows
     columns: list[Column]  # Empty if there are no rows.
     source: str  # A query of the typed rows, with staged names.
     replaces: bool
@@ -141,14 +142,14 @@ class StagedTable(Table):
 
     def write(self, rows: Rows, *, replaces: bool, key: list[int], where: Condition | None) -> None:
         texts = self._as_texts(rows)
-        change = Change([], "", replaces, key, where)
+        change = Change(rows, [], "", replaces, key, where)
         if count := sum(map(len, texts.batches())):
             staging = self.sibling(f"TUTTI_STAGING_{int(time.time())}_{os.urandom(6).hex().upper()}")
             try:
                 with self.database.translated_errors():
                     self.create_staging_table(staging, ", ".join(f"{column.name} {self.type_name(column)}" for column in texts.columns))
             except DataError as error:
-                self._write_directly(rows, change, error)
+                self._write_without_staging(change, error)
                 return
             self.load(texts, staging)
             self._check_staged(rows, change, staging, count)
@@ -162,19 +163,18 @@ class StagedTable(Table):
         else:
             self.database.at_commit.append(lambda: self.publish(change))
 
-    def _write_directly(self, rows: Rows, change: Change, error: DataError) -> None:
+    def _write_without_staging(self, change: Change, error: DataError) -> None:
         """For a login that may write to the table, but not create one."""
         if error.tutti_retryable:
             raise error
         if change.where or self.newest or not self.HAS_GENERIC_LOADER:
             raise DataError(f"cannot create a staging table beside {self.name}: {error}")
-        print(f"warning: the rows are written one by one, because no staging table can be created beside {self.name}: {error}")
+        self.database.at_commit.append(lambda: self.write_one_by_one(change, f"no staging table can be created beside {self.name}: {error}"))
 
-        def write() -> None:
-            with self.database.publishing(atomic=False):
-                GenericTable(self.database, self.name).write(rows, replaces=change.replaces, key=change.key, where=None)
-
-        self.database.at_commit.append(write)
+    def write_one_by_one(self, change: Change, reason: str) -> None:
+        print(f"warning: the rows are written one by one, because {reason}")
+        with self.database.publishing(atomic=False):
+            GenericTable(self.database, self.name).write(change.rows, replaces=change.replaces, key=change.key, where=None)
 
     def _as_texts(self, rows: Rows) -> Rows:
         """Checks all values. The last column has the row numbers."""

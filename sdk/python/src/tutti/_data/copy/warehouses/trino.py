@@ -66,20 +66,28 @@ class TrinoTable(StagedTable):
             self.database.all_rows(f"INSERT INTO {quoted_name} SELECT {cells} FROM UNNEST({array}) AS request (r)", [request])
 
     def publish(self, change: Change) -> None:
-        """A catalog without MERGE needs two statements to replace rows."""
         try:
             super().publish(change)
         except Exception as error:
-            if not (change.replaces and change.columns) or getattr(getattr(error, "orig", error), "error_name", "") != "NOT_SUPPORTED":
+            is_merge = change.columns and (change.replaces or change.key)
+            if not is_merge or self.newest or getattr(getattr(error, "orig", error), "error_name", "") != "NOT_SUPPORTED":
                 raise
-            has_rows = self.database.all_rows(f"SELECT 1 FROM {self.quoted_name} WHERE {change.condition} LIMIT 1", change.values)
-            if has_rows:
-                self.database.all_rows(f"SELECT checksum(ROW({', '.join(map(staged_name, range(len(change.columns))))})) FROM ({change.source})")
-                print(f"warning: the catalog of {self.name} has no MERGE, so an interruption from here on can leave the table without its rows")
-                with self.database.publishing():
-                    self.delete(change.where)
-            with self.database.publishing(atomic=not has_rows):
-                self.database.all_rows(self.insert_statement(change))
+            if change.key:
+                self.write_one_by_one(change, f"the catalog of {self.name} has no MERGE")
+            else:
+                self._delete_and_insert(change)
+
+    def _delete_and_insert(self, change: Change) -> None:
+        database = self.database
+        has_rows = database.all_rows(f"SELECT 1 FROM {self.quoted_name} WHERE {change.condition} LIMIT 1", change.values)
+        if has_rows:
+            counts = ", ".join(f"count({staged_name(index)})" for index in range(len(change.columns)))
+            database.all_rows(f"SELECT {counts} FROM ({change.source})")  # A cast that fails must do so before the DELETE.
+            print(f"warning: the catalog of {self.name} has no MERGE, so an interruption from here on can leave the table without its rows")
+            with database.publishing():
+                self.delete(change.where)
+        with database.publishing(atomic=not has_rows):
+            database.all_rows(self.insert_statement(change))
 
     def replace(self, change: Change) -> None:
         """Trino has no NOT MATCHED BY SOURCE, so two extra rows match all old ones. One would make a constant condition, and a nested loop."""
