@@ -24,11 +24,6 @@ def sqlite(request, tmp_path):
     return client_of("sqlite", request, tmp_path)
 
 
-@pytest.fixture
-def table(request):
-    return f"t_{abs(hash(request.node.name))}"
-
-
 def types_of(database, table):
     query = (f"select name, type from pragma_table_info('{table}')" if database.kind == "sqlite" else
              f"select column_name, data_type from information_schema.columns where table_name = '{table}'")
