@@ -83,4 +83,4 @@ def test_a_directory_does_not_hide_the_workflow_of_its_name(node):
     node.push("workflow: {id: beside, owner: me, jobs: [job: {id: a, type: noop}]}")
     (node.folder / "beside").mkdir()
     assert "SUCCEEDED" in node.tutti("run", "beside").stdout
-    assert "directory" in node.tutti("run", "./beside", code=None).stderr
+    assert "cannot be read" in node.tutti("run", "./beside", code=2).stderr

@@ -7,7 +7,6 @@ from zoneinfo import ZoneInfo
 import numpy as np
 import pytest
 from harness import PATIENCE
-from projects import project_fixture  # noqa: F401
 
 DAYS = np.arange("2023-11-01", "2025-03-01", dtype="datetime64[D]")
 WEEKDAYS = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]
