@@ -83,6 +83,7 @@ nav:
           - guide/lineage.md
           - guide/usages.md
           - guide/rollups.md
+          - guide/tables.md
           - guide/catalog.md
       - Manage compute:
           - guide/limits.md

@@ -273,6 +273,8 @@ def visit_waiting_runs(call):
     call("get_catalog_entry", focus="signal:orders_ready")
     call("get_partition_grid", signal="orders_ready", first=3)
     call("list_partitions", signal="orders_ready", first=3)
+    call.node.ok("POST", "/signals", {"name": "orders_wrong", "params": {"day": "2026-01-05"}})
+    call("withdraw_partition", {"signal": "orders_wrong", "params": {"day": "2026-01-05"}})
     call.each("get_signal_declaration delete_signal_declaration", signalName="orders_ready")
     call("list_stale_runs", focus="signal:orders_ready")
     call.each("stop_all_runs kill_all_runs", workflowId="waiting")

@@ -86,7 +86,7 @@ TABLE = [
     ("view on signal", from_role("view", *SIGNAL), "get_source list_source_messages get_signal_declaration"),
     ("edit on signal", from_role("edit", *SIGNAL), """push_source test_source_document test_source delete_source seek_source
         decode_source_messages discard_source_messages push_signal_declaration delete_signal_declaration"""),
-    ("run on signal", from_role("run", *SIGNAL), "announce_signal"),
+    ("run on signal", from_role("run", *SIGNAL), "announce_signal withdraw_partition"),
     ("edit on secret", from_role("edit", "secret"), "set_secret delete_secret"),
     ("view on each connection", USERS, "list_connections"),
     ("edit on connection", from_role("edit", "connection"), "push_connection delete_connection"),
@@ -125,6 +125,7 @@ BODIES = {
     "test_source_document": {"source": {"signal": "shop.key", "files": {"path": "/nonexistent"}}},
     "push_signal_declaration": {"signal": {"name": "shop.key", "freshness": "1d"}},
     "announce_signal": {"name": "shop.key"},
+    "withdraw_partition": {"signal": "shop.key", "params": {"day": 1}},
     "grant_role": {name: VALUES[name] for name in ("subject", "role", "scope")},
 }
 

@@ -91,6 +91,8 @@ def test_a_rerun_runs_only_the_selected_partitions(node):
     assert node.plan_rerun("bulk/out", partitions=days, params={"region": ["us"]})["key_count"] == 0
     node.wait_for_bulk_action(node.start_rerun("bulk/out", partitions=days, params={"region": "eu"})["bulk_action_id"], PATIENCE)
     assert "".join(one["state"][0] for one in node.list_partitions("bulk/out", params={"region": "eu"})["partitions"]) == "pppmp"
+    node.withdraw_partition("bulk/out", {"region": "eu"})
+    assert "present" not in [one["state"] for one in node.list_partitions("bulk/out", params={"region": "eu"})["partitions"]]
     for arguments in ({"partitions": []}, {"partitions": days[1]}, {"params": {"region": "eu"}}):
         with pytest.raises(Exception, match="partitions"):
             node.start_rerun("bulk/out", **arguments)

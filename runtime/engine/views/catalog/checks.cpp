@@ -1,7 +1,9 @@
 #include "runtime/engine/views/catalog/checks.hpp"
 
+#include "runtime/engine/signal/withdrawal.hpp"
 #include "runtime/engine/views/why.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
+#include "runtime/model/signals/table_names.hpp"
 
 #include <algorithm>
 
@@ -28,6 +30,22 @@ json::object check_result_json(const model::signal_values& partition, const chec
   if (!params.empty())
     out["partition"] = std::move(params);
   return out;
+}
+
+/// A step without datasets has no link that says whether it still has checks, so its results count
+/// until another version has announced the signal.
+bool is_of_replaced_version(reader& read, const check_subject& subject,
+                            const check_origin& origin) {
+  if (!subject.dataset.empty() || model::is_table_signal(subject.signal))
+    return false;
+  const auto event
+    = read.take(read_latest_event(read.from.of(signal_entity(subject.signal)), subject.signal))
+        .value_or(std::nullopt);
+  const auto producer = event ? event->producer : std::nullopt;
+  if (!producer || producer->workflow_id != origin.run.workflow_id)
+    return false;
+  const auto run = read.run({producer->workflow_id, producer->instance_id, producer->run_id});
+  return run && run->summary.version_id > origin.version_id;
 }
 
 } // namespace
@@ -61,7 +79,8 @@ void check_reader::add(const check_subject& subject, result<std::vector<partitio
     out.is_incomplete = out.is_incomplete || checks.results.size() == partition_checks::results_max;
     for (auto& one : checks.results)
       if (const auto steps = checkers.find(one.origin.run.workflow_id);
-          steps != checkers.end() && steps->second.contains(one.origin.step.step_id))
+          steps != checkers.end() && steps->second.contains(one.origin.step.step_id)
+          && !is_of_replaced_version(links_.read, subject, one.origin))
         out.results.emplace_back(checks.partition, std::move(one));
   }
 }

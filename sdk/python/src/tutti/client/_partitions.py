@@ -33,6 +33,10 @@ def declare(api: Api, name: str, partitions: Mapping[str, Dimension] | None, tim
     return api.call("POST", api_path("signal-declarations"), {"signal": {key: value for key, value in fields.items() if value is not None}})
 
 
+def withdraw(api: Api, signal: str, params: Mapping[str, int | str]) -> Operation[dict[str, Any]]:
+    return api.call("POST", api_path("partitions", "actions", "withdraw"), {"signal": signal, "params": dict(params)})
+
+
 def read_page(api: Api, signal: str, start: Bound, end: Bound, params: Mapping[str, int | str] | None, limit: int) -> Operation[dict[str, Any]]:
     pairs = [f"{name}={value}" for name, value in (params or {}).items()]
     if any("," in pair for pair in pairs):

@@ -218,6 +218,9 @@ class AsyncClient:
                               limit: int = 100) -> dict[str, Any]:
         return await self._connection.run(_partitions.read_page(self._api, signal, start, end, params, limit))
 
+    async def withdraw_partition(self, signal: str, params: Mapping[str, int | str]) -> None:
+        await self._connection.run(_partitions.withdraw(self._api, signal, params))
+
     async def plan_rerun(self, focus: str, *, start: Bound = None, end: Bound = None,
                          states: Iterable[KeyState] = ("missing", "failed", "stale"), history: bool = False,
                          partitions: PartitionRanges | None = None, params: PartitionParams | None = None) -> dict[str, Any]:

@@ -278,6 +278,15 @@ class Client:
         """
         return self._connection.run(_partitions.read_page(self._api, signal, start, end, params, limit))
 
+    def withdraw_partition(self, signal: str, params: Mapping[str, int | str]) -> None:
+        """Takes back a wrong partition, so that the runs that have read it become stale. Deletes no data.
+
+        Args:
+            signal: The name of a signal, or `table:CONNECTION/TABLE`.
+            params: The partition, such as `{"day": "2026-01-05"}`.
+        """
+        self._connection.run(_partitions.withdraw(self._api, signal, params))
+
     def plan_rerun(self, focus: str, *, start: Bound = None, end: Bound = None,
                    states: Iterable[KeyState] = ("missing", "failed", "stale"), history: bool = False,
                    partitions: PartitionRanges | None = None, params: PartitionParams | None = None) -> dict[str, Any]:

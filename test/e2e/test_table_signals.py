@@ -1,0 +1,77 @@
+"""Tables as signals: permissions, warnings, withdrawals, reruns, and the edges of a large project."""
+
+import json
+
+import pytest
+from harness import eventually
+from login_harness import LoginNode
+from partition_harness import DAY, push, start, wait_for_runs
+from role_harness import User
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    started = LoginNode(tmp_path_factory.mktemp("tables"), "--shards", 4)
+    User(started, "ana", "run connection:dwh")
+    yield started
+    started.stop()
+
+
+def reporting_job(path, **data):
+    path.write_text(json.dumps({"params": {}, "artifacts": {"tutti_data": {"namespace": "db", **data}}}))
+    return {"type": "shell", "script": f"cp {path} $$TUTTI_OUTPUT"}
+
+
+def written(name, **fields):
+    return {"name": name, "table": f"dwh/{name}", **fields}
+
+
+def test_a_withdrawal_makes_readers_stale_and_a_rerun_follows_the_table(node, tmp_path):
+    def state(name):
+        return node.tutti("partitions", name, "--from", "2026-01-05", "--to", "2026-01-05", "-o", "text").stdout.splitlines()[1].split()[1]
+
+    push(node, "load", reporting_job(tmp_path / "a", writes=[written("orders")], checks=[{"status": "failed"}]), day="20260105")
+    push(node, "mart", reporting_job(tmp_path / "b", writes=[written("mart")]) | {"wait_for": {"table:dwh/Orders": DAY}}, day="20260105")
+    for name in ("mart", "load"):
+        start(node, name, day="2026-01-05")
+    wait_for_runs(node, "mart", 1)
+    eventually(lambda: (state("table:dwh/orders"), state("table:dwh/mart")) == ("check_failed", "present"))
+    request = {"signal": "table:dwh/orders", "params": {"day": 20260105}}
+    viewer = User(node, "viewer", "view connection:dwh")
+    assert viewer.get("/partitions?signal=table:dwh/orders")["partitions"]
+    assert viewer.call("POST", "/partitions/actions/withdraw", request).status == 403
+    for params, status in [({}, 400), ({"day": 1.5}, 400), ({"day": None}, 400), ({"dya": 20260105}, 404)]:
+        assert node.call("POST", "/partitions/actions/withdraw", request | {"params": params}).status == status
+    node.tutti("partitions", "table:dwh/orders", "--withdraw", "-p", "day=20260105")
+    assert (state("table:dwh/orders"), state("table:dwh/mart")) == ("withdrawn", "stale")
+    start(node, "load")
+    wait_for_runs(node, "load", 2)
+    node.tutti("partitions", "workflow:load", "--run", "stale", "--yes")
+    assert state("table:dwh/mart") == "present"
+
+
+def test_a_table_of_another_connection_is_not_announced_and_its_reader_is_warned(node, tmp_path):
+    push(node, "foreign", reporting_job(tmp_path / "a", writes=[{"name": "pay", "table": "hr/pay"}]))
+    start(node, "foreign")
+    assert wait_for_runs(node, "foreign", 1) == ["SUCCEEDED"]
+    assert "[table:hr/pay] is not announced" in json.dumps(node.get("/workflows/foreign/instances/1/runs/1/warnings"))
+    reader = push(node, "payroll", start_on={"table:hr/pay": DAY})
+    assert "no run has written [table:hr/pay]" in reader.stderr
+
+
+def test_each_model_of_a_large_project_has_its_own_parents(node, tmp_path):
+    count = 1200
+    parents = {number: {number // 2, number - 1} if number else set() for number in range(count)}
+    models = [written(f"m{number}", inputs=sorted(own), description=f"Model {number}") for number, own in parents.items()]
+    push(node, "models", reporting_job(tmp_path / "a", writes=models))
+    start(node, "models")
+    wait_for_runs(node, "models", 1)
+    entry = eventually(lambda: node.get(f"/catalog/entry?focus=dataset:db/m{count - 1}"))
+    assert (entry["description"], {one["name"] for one in entry["inputs"]}) == (f"Model {count - 1}", {f"m{n}" for n in parents[count - 1]})
+    near = node.get("/lineage?focus=table:dwh/m10&hops=1")
+    assert {one["name"] for one in near["nodes"]} == {"models", "m5", "m9", "m10", "m11", "m20", "m21"}
+    expected = {(f"dataset:db/m{parent}", f"dataset:db/m{number}") for number, own in parents.items() for parent in own}
+    edges = json.loads(node.tutti("lineage", "table:dwh/m0", "--all", "-o", "json").stdout)["edges"]
+    assert {(edge["from"], edge["to"]) for edge in edges if edge["kind"] == "feeds"} == expected
+    upstream = node.get(f"/lineage?focus=m0&cursor=D::dataset:db/m{count - 1}")["edges"]
+    assert {(edge["from"], edge["to"]) for edge in upstream if edge["kind"] == "feeds"} == expected
