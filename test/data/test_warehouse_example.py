@@ -59,6 +59,6 @@ def test_the_totals_follow_absent_late_corrected_and_withdrawn_days(node, tmp_pa
     eventually(is_up_to_date)
     eventually(lambda: [one["state"] for one in node.get("/partitions?signal=table:dwh/sales_7d")["partitions"]] == ["present"] * 3)
     execute(f"DELETE FROM sales WHERE day = '{date_of(2)}'")
-    backfill = node.tutti("backfill", "load", "--from", date_of(2), "--to", date_of(3), "--name", "again", "--wait")
+    backfill = node.tutti("backfill", "sales.load", "--from", date_of(2), "--to", date_of(3), "--name", "again", "--wait")
     assert f"{date_of(3)} is skipped" in backfill.stderr
     assert execute("SELECT day, amount FROM sales ORDER BY 1") == [(date_of(day), amount) for day, amount in sorted(amounts.items())]
