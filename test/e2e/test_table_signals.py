@@ -17,21 +17,21 @@ def node(tmp_path_factory):
     started.stop()
 
 
-def reporting_job(path, **data):
-    path.write_text(json.dumps({"params": {}, "artifacts": {"tutti_data": {"namespace": "db", **data}}}))
-    return {"type": "shell", "script": f"cp {path} $$TUTTI_OUTPUT"}
+def reporting_job(**data):
+    output = json.dumps({"params": {}, "artifacts": {"tutti_data": {"namespace": "db", **data}}}, separators=(",", ":"))
+    return {"type": "shell", "retry": {"errors": 0}, "script": f"echo '{output}' > $$TUTTI_OUTPUT"}
 
 
 def written(name, **fields):
     return {"name": name, "table": f"dwh/{name}", **fields}
 
 
-def test_a_withdrawal_makes_readers_stale_and_a_rerun_follows_the_table(node, tmp_path):
+def test_a_withdrawal_makes_readers_stale_and_a_rerun_follows_the_table(node):
     def state(name):
         return node.tutti("partitions", name, "--from", "2026-01-05", "--to", "2026-01-05", "-o", "text").stdout.splitlines()[1].split()[1]
 
-    push(node, "load", reporting_job(tmp_path / "a", writes=[written("orders")], checks=[{"status": "failed"}]), day="20260105")
-    push(node, "mart", reporting_job(tmp_path / "b", writes=[written("mart")]) | {"wait_for": {"table:dwh/Orders": DAY}}, day="20260105")
+    push(node, "load", reporting_job(writes=[written("orders")], checks=[{"status": "failed"}]), day="20260105")
+    push(node, "mart", reporting_job(writes=[written("mart")]) | {"wait_for": {"table:dwh/Orders": DAY}}, day="20260105")
     for name in ("mart", "load"):
         start(node, name, day="2026-01-05")
     wait_for_runs(node, "mart", 1)
@@ -50,8 +50,8 @@ def test_a_withdrawal_makes_readers_stale_and_a_rerun_follows_the_table(node, tm
     assert state("table:dwh/mart") == "present"
 
 
-def test_a_table_of_another_connection_is_not_announced_and_its_reader_is_warned(node, tmp_path):
-    push(node, "foreign", reporting_job(tmp_path / "a", writes=[{"name": "pay", "table": "hr/pay"}]))
+def test_a_table_of_another_connection_is_not_announced_and_its_reader_is_warned(node):
+    push(node, "foreign", reporting_job(writes=[{"name": "pay", "table": "hr/pay"}]))
     start(node, "foreign")
     assert wait_for_runs(node, "foreign", 1) == ["SUCCEEDED"]
     assert "[table:hr/pay] is not announced" in json.dumps(node.get("/workflows/foreign/instances/1/runs/1/warnings"))
@@ -59,11 +59,11 @@ def test_a_table_of_another_connection_is_not_announced_and_its_reader_is_warned
     assert "no run has written [table:hr/pay]" in reader.stderr
 
 
-def test_each_model_of_a_large_project_has_its_own_parents(node, tmp_path):
+def test_each_model_of_a_large_project_has_its_own_parents(node):
     count = 1200
     parents = {number: {number // 2, number - 1} if number else set() for number in range(count)}
     models = [written(f"m{number}", inputs=sorted(own), description=f"Model {number}") for number, own in parents.items()]
-    push(node, "models", reporting_job(tmp_path / "a", writes=models))
+    push(node, "models", reporting_job(writes=models))
     start(node, "models")
     wait_for_runs(node, "models", 1)
     entry = eventually(lambda: node.get(f"/catalog/entry?focus=dataset:db/m{count - 1}"))

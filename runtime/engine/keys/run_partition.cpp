@@ -1,5 +1,6 @@
 #include "runtime/engine/keys/run_partition.hpp"
 
+#include "runtime/cron/schedule.hpp"
 #include "runtime/cron/wall_time.hpp"
 #include "runtime/engine/start/key_defaults.hpp"
 #include "runtime/model/access/param_origin.hpp"
@@ -35,7 +36,11 @@ model::signal_value built_in_day_of(const run_context& run, const std::string& k
   if (auto stored = key == "RUN_TS" ? std::nullopt : partition_value_of(run, key))
     return std::move(*stored);
   const auto zone = cron::find_zone(key.starts_with("RUN_DATE") ? "" : run.first_timezone());
-  const auto time = cron::wall_time_at(zone ? *zone : cron::zone{}, run.run_ts() / 1000);
+  const auto run_ts = partition_value_of(run, "RUN_TS");
+  const auto* requested = run_ts ? std::get_if<std::int64_t>(&run_ts->v) : nullptr;
+  const auto seconds = (requested ? *requested : run.run_ts()) / 1000;
+  const auto time = cron::wall_time_at(zone ? *zone : cron::zone{},
+                                       std::clamp<std::int64_t>(seconds, 0, cron::end_of_time_s));
   return {model::iso_date_of(time.local_s / 86'400)};
 }
 

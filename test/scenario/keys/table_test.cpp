@@ -130,7 +130,7 @@ jobs: [{foreach: {id: each, loop_params: {n: [1]}, jobs: [{job: {id: a, type: sh
   w.pass(1);
   w.done("a", w.iteration("each", 1), table_world::report());
   CHECK(w.signal(table_world::table).at("params")
-        == boost::json::parse(R"({"day": 20230101, "region": "eu"})"));
+        == boost::json::parse(R"({"day": "20230101", "region": "eu"})"));
 }
 
 TEST_CASE("a backfilled write has the date of its run, unless the step announces another") {

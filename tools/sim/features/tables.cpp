@@ -35,27 +35,24 @@ public:
 
   void check() override {
     const auto& rows = reader().of(table_);
-    const auto state = engine::load_signal(table_, rows);
-    if (!state || state->state.oldest > 1)
-      return;
-    auto writes = 0;
-    auto withdrawals = 0;
-    for (std::int64_t number = 1; number <= state->state.latest; ++number) {
+    const auto state = engine::load_signal(table_, rows).value().state;
+    // The feature `operations` may write the table once, without a partition.
+    std::int64_t foreign_max = state.oldest > 1 ? 1 : 0;
+    for (auto number = state.oldest; number <= state.latest; ++number) {
       const auto event = engine::read_signal(table_.workflow_id, number, rows).value();
-      withdrawals += event.is_withdrawal ? 1 : 0;
-      if (!event.producer || event.producer->workflow_id != "tables")
-        continue;
-      ++writes;
-      if (event.is_withdrawn != (event.what.params == partition(wrong_day)))
+      if (event.producer && event.producer->workflow_id != "tables")
+        foreign_max = 1;
+      else if (event.has_data() != (event.what.params == partition(kept_day)))
         violation(fmt::format("the withdrawal has missed event {}, or hit it by mistake", number));
     }
-    if (writes != writes_ || withdrawals != withdrawals_)
-      violation(fmt::format("{} writes and {} withdrawals have left {} and {} events", writes_,
-                            withdrawals_, writes, withdrawals));
+    if (const auto extra = state.latest - writes_ - withdrawals_; extra < 0 || extra > foreign_max)
+      violation(fmt::format("{} writes and {} withdrawals have left {} events", writes_,
+                            withdrawals_, state.latest));
     const auto kept = engine::read_checks(rows, {table_.workflow_id}, partition(kept_day)).value();
     if (!kept.empty() && kept.front().results.size() != 1)
       violation("a check has not replaced its earlier result");
-    count("writes", writes);
+    count("writes", writes_);
+    count("withdrawals", withdrawals_);
   }
 
 private:
