@@ -104,9 +104,16 @@ result<std::vector<stored_signal>> withdraw_events(const std::string& signal,
     out.rows.push_back({rows::signal_instance(signal, what.seq_id), model::encode(event)});
   }
   // A load that has failed its check has left a result, but no event.
-  const auto had_checks = TUTTI_TRY(erase_checks(signal, request.params, *ctx.rows, out));
-  if (had_checks && withdrawals.empty())
+  const auto checked = TUTTI_TRY(read_checks(*ctx.rows, {.signal = signal}, request.params));
+  const auto has_names = [&](const partition_checks& checks) {
+    return std::ranges::all_of(request.params, [&](const auto& param) {
+      return checks.partition.contains(param.first);
+    });
+  };
+  if (withdrawals.empty() && std::ranges::any_of(checked, has_names))
     withdrawals.push_back(withdrawal_of(signal, request.params, request, 0, ctx.now));
+  if (!withdrawals.empty())
+    TUTTI_TRY(erase_checks(signal, request.params, *ctx.rows, out));
   if (withdrawals.empty())
     out.refusal = error{ec::not_found,
                         fmt::format("cannot withdraw {}: it has no event, or is withdrawn already",
