@@ -5,14 +5,14 @@ import json
 import pytest
 from harness import eventually
 from login_harness import LoginNode
-from partition_harness import DAY, push, start, wait_for_runs
+from partition_harness import DAY, push, send, start, wait_for_runs
 from role_harness import User
 
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
     started = LoginNode(tmp_path_factory.mktemp("tables"), "--shards", 4)
-    User(started, "ana", "run connection:dwh")
+    User(started, "bo", "run connection:dwh")
     yield started
     started.stop()
 
@@ -36,6 +36,7 @@ def test_a_withdrawal_makes_readers_stale_and_a_rerun_follows_the_table(node):
         start(node, name, day="2026-01-05")
     wait_for_runs(node, "mart", 1)
     eventually(lambda: (state("table:dwh/orders"), state("table:dwh/mart")) == ("check_failed", "present"))
+    send(node, "table:dwh/orders", day=20260104)
     request = {"signal": "table:dwh/orders", "params": {"day": 20260105}}
     viewer = User(node, "viewer", "view connection:dwh")
     assert viewer.get("/partitions?signal=table:dwh/orders")["partitions"]
@@ -51,10 +52,11 @@ def test_a_withdrawal_makes_readers_stale_and_a_rerun_follows_the_table(node):
 
 
 def test_a_table_of_another_connection_is_not_announced_and_its_reader_is_warned(node):
-    push(node, "foreign", reporting_job(writes=[{"name": "pay", "table": "hr/pay"}]))
+    push(node, "foreign", reporting_job(writes=[{"name": "pay", "table": "hr/pay"}, written("own")]), owner="bo")
     start(node, "foreign")
     assert wait_for_runs(node, "foreign", 1) == ["SUCCEEDED"]
     assert "[table:hr/pay] is not announced" in json.dumps(node.get("/workflows/foreign/instances/1/runs/1/steps/s1/attempts/1"))
+    assert node.get("/signals?name=table:dwh/own")["elements"]
     reader = push(node, "payroll", start_on={"table:hr/pay": DAY})
     assert "no run has written [table:hr/pay]" in reader.stderr
 
