@@ -171,7 +171,7 @@ CASES = {
     "guide/trigger-rules:partitions": Case("repair\n", steps={"new_month": "SKIPPED", "check": "COMPLETED_WITH_ERROR"}, failing="/srv/etl/check"),
     "guide/schedules:running_totals": Case("add-day 20260105"),
     "guide/retries:rates": Case("curl --fail https://example.com/rates.csv"),
-    "guide/calendars:prices": Case("prices of 2025-12-31"),
+    "guide/calendars:prices": Case("prices of 2026-01-02"),
     "guide/schedules:report": Case("report of 2026-01-05"),
     "guide/schedules:export": Case("export --since 2026-01-02T06:00:00…--before 2026-01-05T06:00:00", context="schedule: 0 6 * * MON-FRI\n"),
     "guide/secrets:export": Case(f"password of {len(SECRET)} characters"),
