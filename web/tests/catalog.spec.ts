@@ -116,7 +116,7 @@ test('a table shows the version and the checks of a day, which can be withdrawn 
 
   await button(page, 'Withdraw…').click();
   await dialogButton(page, 'Withdraw').click();
-  await expect(region(page, 'Partitions')).toContainText('missing, withdrawn');
+  await expect(region(page, 'Partitions')).toContainText(/2026-01-05 (missing, )?withdrawn/);
   await expect(region(page, 'Versions')).toContainText('withdrawn');
   await expect(page.locator('.title .badge')).toHaveText('No deadline');
 });

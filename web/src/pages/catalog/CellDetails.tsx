@@ -45,7 +45,7 @@ function Inputs({ inputs = [] }: Pick<Partition, 'inputs'>) {
 export function CellDetails({ signal, grid, cell }: { signal: string; grid: Grid; cell: Cell }) {
   const { value, row } = cell;
   const column = grid.columns.find((each) => each.value === value);
-  const { kind, word } = STATES[column?.states[row] ?? ''] ?? {};
+  const { kind = 'idle', word } = STATES[column?.states[row] ?? ''] ?? {};
   const params = Object.entries(grid.rows[row] ?? {})
     .map((param) => param.join('='))
     .join();
@@ -59,11 +59,11 @@ export function CellDetails({ signal, grid, cell }: { signal: string; grid: Grid
     <div className="partition">
       <div className="details">
         <b>
-          {column?.date ?? value} {rowLabel(grid, row)}
+          {column?.date ?? partition?.date ?? value} {rowLabel(grid, row)}
         </b>
         <span className={`st ${kind}`}>
           <i className={`g ${kind}`} />
-          {partition?.withdrawn ? `${word}, withdrawn` : word}
+          {[word, partition?.withdrawn && 'withdrawn'].filter(Boolean).join(', ')}
         </span>
         {run && (
           <a className="link" href={runHref(run)}>

@@ -40,6 +40,7 @@ function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
   if (node.kind !== 'workflow')
     return {
       ...shared,
+      title: node.table?.replace('table:', '') ?? name,
       className: `data ${me}`,
       href: `/s${queryString({ focus: id })}`,
       icon: <TypeIcon type={node.kind} />,
