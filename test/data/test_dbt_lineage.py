@@ -3,7 +3,6 @@
 import json
 import random
 import textwrap
-import urllib.parse
 
 import pytest
 from harness import ROOT, eventually
@@ -48,13 +47,9 @@ def edges_in_manifest(manifest):
 
 
 def edges_in_api(node, workflow):
-    """Those around each table of the workflow."""
-    edges = set()
-    for table in node.get(f"/lineage?focus=workflow:{workflow}&datasets=true&hops=1")["nodes"]:
-        lineage = node.get(f"/lineage?focus={urllib.parse.quote(table['id'])}&datasets=true&hops=1")
-        names = {entry["id"]: entry["name"] for entry in lineage["nodes"]}
-        edges |= {(names[edge["from"]], names[edge["to"]]) for edge in lineage["edges"] if edge["kind"] == "feeds"}
-    return edges
+    lineage = node.get(f"/lineage?focus=workflow:{workflow}&datasets=true")
+    names = {entry["id"]: entry["name"] for entry in lineage["nodes"]}
+    return {(names[edge["from"]], names[edge["to"]]) for edge in lineage["edges"] if edge["kind"] == "feeds"}
 
 
 def program_that_keeps_its_manifest(directory):

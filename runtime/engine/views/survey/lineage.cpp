@@ -137,6 +137,10 @@ public:
           && (depth < 0 || (follows_callers_ && reached(node) != reached_by::call)))
         follow_dependents(node, depth);
     }
+    const auto shows_edges = upstream || !page_.node_id.empty();
+    if (data_ && shows_edges && focus.kind == node_kind::workflow
+        && reached(focus) != reached_by::feed)
+      add_own_feeds(focus);
   }
 
   /// The workflows downstream of the focus, nearest first.
@@ -301,6 +305,28 @@ private:
     }
   }
 
+  /// These lead from the inputs of a workflow to its outputs, so neither direction follows them.
+  void add_own_feeds(const lineage_node& workflow) {
+    for (const auto& write : data_->edges_of(workflow)) {
+      if (!write.has_feeds
+          || !data_edge_ids_.contains({workflow.id(), write.to.id(), write.step_id}))
+        continue;
+      for (const auto& edge : data_->edges_of(write.to)) {
+        if (edge.kind != "feeds" || edge.to.id() != write.to.id() || edge.step_id != write.step_id)
+          continue;
+        // The walk has finished, so no cursor can lead to the rest.
+        const auto fits = edges_.size() < limits_.edges_max
+                          && (node_ids_.contains(edge.from.id())
+                              || node_count() < limits_.nodes_max);
+        incomplete_ = incomplete_ || !fits;
+        if (!fits)
+          continue;
+        add_node(edge.from, -1);
+        add_data_edge(edge);
+      }
+    }
+  }
+
   void enter_workflow(const lineage_node& workflow, const data_edge& edge, bool is_new,
                       std::int64_t depth) {
     if (is_new && edge.has_feeds) {
@@ -373,10 +399,12 @@ private:
     return out;
   }
 
+  std::size_t node_count() const {
+    return nodes_.size() - std::min(dataset_count_, limits_.extra_datasets_max);
+  }
+
   bool add_node(const lineage_node& node, std::int64_t depth) {
-    if (node_ids_.contains(node.id())
-        || !has_capacity(nodes_.size() - std::min(dataset_count_, limits_.extra_datasets_max),
-                         limits_.nodes_max))
+    if (node_ids_.contains(node.id()) || !has_capacity(node_count(), limits_.nodes_max))
       return false;
     dataset_count_ += node.kind == node_kind::dataset ? 1 : 0;
     node_ids_.insert(node.id());
