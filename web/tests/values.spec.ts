@@ -90,6 +90,25 @@ test('a Python developer goes from a typed form and a failure to the argument va
   await expect(link(page, 'Download Q1__ales.csv')).toBeVisible();
 });
 
+test('the results of a Python run have the files that it has written', async ({ page, node }) => {
+  const cwd = join(node.folder, 'report');
+  await mkdir(cwd);
+  const source = `import pathlib, tutti
+@tutti.workflow(edition=2, dynamic=True)
+def report():
+    pathlib.Path("total.csv").write_text("42")`;
+  await writeFile(join(cwd, 'report.py'), source);
+  execFileSync(join(BIN, 'tutti'), ['run', 'report.py'], {
+    cwd,
+    env: { ...process.env, PYTHONPATH: resolve('../sdk/python/src'), TUTTI_SERVER: node.server },
+  });
+  await page.goto('/w/report/1');
+  await link(page, 'Results').click();
+  const download = page.waitForEvent('download');
+  await link(page, 'Download total.csv').click();
+  expect(await readFile(await (await download).path(), 'utf8')).toBe('42');
+});
+
 test('an uploaded file reaches a Copy step @nightly', async ({ page, node }) => {
   await node.push(`{tutti: 1, workflow: {id: budget, owner: ana, params: {sheet: ''}, param_schema: {sheet: {format: file}},
     jobs: [job: {id: load, input_files: {budget.csv: $sheet}, copy: {from: {path: budget.csv}, to: {path: budget.parquet}}}]}}`);

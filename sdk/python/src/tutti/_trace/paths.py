@@ -192,15 +192,11 @@ def _trace_until_stable(function: Callable[..., Any], arguments: Mapping[str, Ex
     raise DefinitionError("the loops of this workflow behave differently in each trace. Compute their items in a step", function_location(function))
 
 
-def _is_loop_output(node: Node) -> bool:
-    return node.kind == "evaluate" and node.name in ("print", "log") and node.parent is not None
-
-
 def _is_same_with_presets(function: Callable[..., Any], arguments: Mapping[str, Expr], tracer: Tracer) -> bool:
     """A helper that fills its memo may say so, which is no reason to reject it."""
     other = _trace_path(function, arguments, tracer.shared, list(tracer.decisions.values()), tracer.passes)
     nodes = [{call.node for call in trace.scopes[0].calls} for trace in (tracer, other)]
-    outputs = set(filter(_is_loop_output, nodes[0] - nodes[1]))
+    outputs = {node for node in nodes[0] - nodes[1] if node.kind == "evaluate" and node.name in ("print", "log") and node.parent}
     for node in outputs:
         tracer.warn("a plain call prints this text only once, but a run prints it in each iteration", node.location)
     calls = [replace(call, after=call.after - outputs) for call in tracer.scopes[0].calls if call.node not in outputs]

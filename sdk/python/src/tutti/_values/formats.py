@@ -117,7 +117,7 @@ def _pickle(value: Any, store: BlobStore | None, is_portable: bool = False) -> _
         raise
     except Exception as error:
         raise EncodingError(f"a {type(value).__name__} cannot be pickled ({error}). Pass the data that is needed to recreate it. Open a "
-                            "connection in each step, or remove @tutti.step from the functions that share it") from None
+                            "connection in each step, or in one step that calls the others as STEP.function(...)") from None
     finally:
         if output.file:
             output.file.close()
