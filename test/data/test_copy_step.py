@@ -132,6 +132,24 @@ def test_a_source_in_the_bundle_on_a_node(node, tmp_path):
     assert download(node, "copy-bundle", "out.csv") == b"n\n1\n"
 
 
+def test_a_file_that_a_python_step_has_written(node, tmp_path, monkeypatch):
+    monkeypatch.setenv("TUTTI_PYTHON", sys.executable)
+    monkeypatch.setenv("PYTHONPATH", str(ROOT / "sdk/python/src"))
+    node.push(f"connection: {{name: written, url: 'duckdb:///{tmp_path}/written.db'}}")
+    (tmp_path / "flow.py").write_text("""import pathlib, tutti
+@tutti.step
+def write():
+    pathlib.Path("in.csv").write_text("n\\n1\\n")
+@tutti.workflow(edition=2, fail_on_warning=True)
+def written():
+    write()
+    tutti.sql("create table t as from 'in.csv'", connection="written", retries=0)()
+    tutti.copy({"path": "in.csv"}, {"path": "out.csv"}, retries=0)()
+""")
+    node.tutti("run", tmp_path / "flow.py")
+    assert download(node, "written", "out.csv") == b"n\n1\n"
+
+
 def test_partitions_cursors_and_directories_on_a_node(node, tmp_path):
     (tmp_path / "in.csv").write_text("day,id\n2026-01-15,1\n2026-01-15,2\n")
     node.push(f"connection: {{name: copy-days, url: 'sqlite:///{tmp_path}/days.db'}}")

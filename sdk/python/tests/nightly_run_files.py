@@ -24,6 +24,7 @@ def main(names: list[str]):
     read.options(sandbox={"network": False})()
     for name in tutti.each(names):
         child(name)
+    tutti.shell("cmp a f", retries=0)()
     large()
     return read("a", "g", "large", "beside")
 """

@@ -74,9 +74,7 @@ function Files({ files, stepHref }: { files: Download[]; stepHref?: StepHref }) 
                 </a>
               </td>
               {stepHref && (
-                <td>
-                  {step_id ? <a href={stepHref(step_id)}>{step_id}</a> : 'Project copy'}
-                </td>
+                <td>{step_id ? <a href={stepHref(step_id)}>{step_id}</a> : 'Project copy'}</td>
               )}
               <td className="num">{bytes(size)}</td>
             </tr>
@@ -118,7 +116,8 @@ export function Results({ query, project, tables, stepHref, empty }: Props) {
   const views = [...documents, ...tables];
   // The order depends on the files, and a section decides when it first appears whether it is open.
   if (query.isLoading) return null;
-  if (!views.length && !files.length && !downloads.length && !failed) return project?.isLoading ? null : empty;
+  if (!views.length && !files.length && !downloads.length && !failed)
+    return project?.isLoading ? null : empty;
   return (
     <Panel title="Results" className="results">
       {failed?.error && (

@@ -44,7 +44,7 @@ export function RunResults({ place, run }: RunView) {
   return (
     <Results
       query={files}
- project={project}
+      project={project}
       tables={tables}
       empty={
         <Empty title="No results">
