@@ -13,6 +13,7 @@ namespace {
 
 /// The zero byte after the join, and the number of the event.
 constexpr std::size_t join_suffix_size = 1 + sizeof(std::int64_t);
+constexpr int skipped_withdrawals_max = 1000;
 
 held_events::entry join_entry_of(std::string_view key, std::string_view value,
                                  std::size_t prefix_size) {
@@ -64,12 +65,28 @@ result<std::optional<held_events::entry>> held_events::last_before(const std::st
                                                                    std::string_view prefix,
                                                                    std::string_view join) const {
   std::optional<entry> found;
+  auto skipped = 0;
   const auto visit = [&](std::string_view key, std::string_view value) {
+    if (!value.empty() && ++skipped < skipped_withdrawals_max)
+      return true;
     found = join_entry_of(key, value, position_of(signal, {}).size());
     return false;
   };
   TUTTI_TRY(rows_.scan_back(position_of(signal, prefix), position_of(signal, join), visit));
   return found;
+}
+
+result<std::optional<held_events::entry>> held_events::first_with_data(const std::string& signal,
+                                                                       const range& joins) const {
+  std::string cursor;
+  for (auto skipped = 0;; ++skipped) {
+    const auto next = TUTTI_TRY(list(signal, joins, 1, cursor));
+    if (next.empty())
+      return std::optional<entry>{};
+    if (!next.front().is_withdrawal || skipped == skipped_withdrawals_max)
+      return std::optional{next.front()};
+    cursor = next.front().position;
+  }
 }
 
 result<bool> held_events::has_at_least(const std::string& signal, const range& joins,

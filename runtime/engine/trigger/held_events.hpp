@@ -51,7 +51,10 @@ public:
   result<std::vector<entry>> list_back(const std::string& signal, std::string_view prefix,
                                        std::size_t count) const;
 
-  /// The last entry with the prefix that is before `join`.
+  /// The first entry that is no withdrawal. This and `last_before` skip only a bounded number.
+  result<std::optional<entry>> first_with_data(const std::string& signal, const range& joins) const;
+
+  /// The last such entry with the prefix that is before `join`.
   result<std::optional<entry>> last_before(const std::string& signal, std::string_view prefix,
                                            std::string_view join) const;
 

@@ -212,11 +212,12 @@ status join_input::check_closed(const held_events& held, const join_key& key,
                    });
   if (found.is_ready)
     return unit{};
-  const auto later = TUTTI_TRY(held.list(
-    name(), {.first = range_of(key).last + held_events::after_all, .last = series_of(key)}, 1));
-  found.is_ready = !later.empty();
-  if (found.is_ready)
-    found.closing_seq_id = later.front().seq_id;
+  // A date in the future that was withdrawn as a mistake must not close each window before it.
+  const auto later = TUTTI_TRY(held.first_with_data(
+    name(), {.first = range_of(key).last + held_events::after_all, .last = series_of(key)}));
+  found.is_ready = later.has_value();
+  if (later)
+    found.closing_seq_id = later->seq_id;
   else
     found.progress = fmt::format("{} of {}, needs {} or a later partition", states.size(),
                                  expected.size(), last_period);

@@ -70,23 +70,26 @@ struct offset_model {
   int to = 0;
   bool has_gaps = false;
   std::map<int, bool> is_present{}; ///< false = withdrawn
+  std::set<int> changed_keys{};
 
   bool is_ready(int key) const {
     const auto first = is_present.lower_bound(key + from);
     const auto end = is_present.upper_bound(key + to);
+    const auto has_data = [](const auto& day) { return day.second; };
     if (has_gaps)
-      return first != end && is_present.rbegin()->first >= key + to;
-    return std::count_if(first, end, [](const auto& day) { return day.second; }) == to - from + 1;
+      return first != end
+             && (is_present.contains(key + to) || std::any_of(end, is_present.end(), has_data));
+    return std::count_if(first, end, has_data) == to - from + 1;
   }
 
   /// Returns the runs that the change starts.
   std::vector<std::string> change(int position, bool arrives) {
-    const auto before = *this;
+    for (auto key = position - to; key <= position - from; ++key)
+      changed_keys.insert(key);
     is_present[position] = arrives;
     std::vector<std::string> runs;
     for (auto key = 0; key < std::ssize(days); ++key)
-      if (is_ready(key)
-          && (!before.is_ready(key) || (key + from <= position && position <= key + to)))
+      if (is_ready(key) && changed_keys.erase(key) > 0)
         runs.push_back(fmt::format("{} {} {}", model::compact_date_of(days.at(key)),
                                    model::iso_date_of(days.at(key + from)),
                                    model::iso_date_of(days.at(key + to))));
@@ -155,6 +158,15 @@ TEST_CASE("a quarter with gaps starts when the series has passed its end") {
   CHECK(w.explains("2 of 90, needs 20260331 or a later partition"));
   w.send_dates({20261002});
   CHECK(w.started({"quarter", "first", "last"}) == "2026-Q1 2026-01-01 2026-03-31");
+}
+
+TEST_CASE("a withdrawn date in the future closes no window") {
+  mapping_world w;
+  w.push_window("from: $day-6, to: $day, gaps: true");
+  w.send_dates({20620105});
+  withdraw_events(w, "raw", {{"day", {std::int64_t{20620105}}}});
+  w.send_dates({20260105});
+  CHECK(w.started() == "20620105, 20620105, 20260105");
 }
 
 TEST_CASE("a month so far runs with each day, unless an earlier day is absent") {
