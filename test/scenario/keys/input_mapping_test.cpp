@@ -22,7 +22,8 @@ public:
 
   void push_window(const std::string& window, const std::string& more = {}) {
     push("start_on: {raw: {day: {" + window + ", bounds: [$first, $last]}}}\n" + more + "\n"
-         + one_noop());
+           + one_noop(),
+         {.is_strict = true});
   }
 
   void send_dates(const std::vector<int>& dates, const std::string& signal = "raw") {
@@ -246,7 +247,7 @@ TEST_CASE("a run that has waited for a whole signal is stale after its next even
 
 TEST_CASE("the bounds follow a default of the key, and a restart that changes the key") {
   mapping_world w;
-  w.push_window("from: $day-6, to: $day", "day: $RUN_DATE_MINUS_1\nlabel: since $first");
+  w.push_window("from: $day-6, to: $day", "params: {day: $RUN_DATE_MINUS_1, label: since $first}");
   w.start();
   CHECK(w.started({"label", "last"}) == "since 2023-11-07 2023-11-13");
   REQUIRE(w.restart(run_policy::restart_from_beginning, {},

@@ -507,7 +507,8 @@ private:
           const auto expected = after[index].values.at(at);
           const auto launches = launches_[{index, at}];
           CHECK(expected == datasets_[index].values.at(at));
-          CHECK(launches == (expected == value ? 0 : 1));
+          CHECK((may_run_twice(index) ? std::min(launches, 1) : launches)
+                == (expected == value ? 0 : 1));
           counts.refreshed += launches;
         }
     }
@@ -520,6 +521,16 @@ private:
     for (const auto input : datasets_[index].inputs)
       is_automatic = is_automatic && refreshes_itself(input);
     return is_automatic;
+  }
+
+  /// A key does not wait for the producers of all partitions of a whole input.
+  // NOLINTNEXTLINE(misc-no-recursion): the graph has no cycle
+  bool may_run_twice(std::size_t index) const {
+    auto may_repeat = false;
+    for (const auto& [input, how] : datasets_[index].mappings)
+      may_repeat = may_repeat || (how == mapping::whole && !datasets_[input].inputs.empty())
+                   || may_run_twice(input);
+    return may_repeat;
   }
 
   // -- the comparison -----------------------------------------------------------------------------
