@@ -39,6 +39,10 @@ def test_values_and_names_survive(copy, database, table):
     pq.write_table(values, "in.parquet")
     for settings in ({"mode": "append"}, {"mode": "replace"}, {"mode": "merge", "key": ["id"]}):
         copy({"path": "in.parquet"}, database.place(table), **settings)
+    assert database.run(f"select count(*), count(wall), count(instant) from {table}") == "201|200|200"
+    if database.kind == "snowflake":  # The emulator sends a NULL timestamp as 1970.
+        database.run(f"delete from {table} where wall is null")
+        values = values[:-1]
     stored = [[*row[:-1], row[-1] and row[-1].replace(tzinfo=row[-1].tzinfo or dt.UTC)]
               for row in map(list, database.fetch(f"select * from {table} order by id"))]
     assert stored == [list(row.values()) for row in values.to_pylist()]

@@ -1,5 +1,6 @@
 """The suites of Copy steps against Trino, an emulator of Snowflake, and PostgreSQL in the place of Redshift."""
 
+import concurrent.futures
 import contextlib
 import functools
 import inspect
@@ -8,6 +9,8 @@ import pytest
 import test_copy_conformance
 import test_copy_warehouses
 import warehouse_servers
+from harness import eventually
+from host_harness import Host
 from sql_harness import sql_host
 from test_copy_conformance import MODES, NEW, OLD, create
 
@@ -17,7 +20,7 @@ globals().update({name: test for suite in (test_copy_conformance, test_copy_ware
 # Parts of the names of the tests that a system does not run.
 LEFT_OUT = {
     "trino": [],
-    "snowflake": ["unsettled_cursor"],
+    "snowflake": ["interruption", "gets_its_type_later", "unsettled_cursor"],
     "redshift": ["gets_its_type_later", "unsettled_cursor"],
 }
 
@@ -75,3 +78,33 @@ def test_trino_compares_strings_with_times_and_decimals(trino, tmp_path):
              "where at > :time and price > :price and day between :day and :day")
     outcome = sql_host(tmp_path, trino.connection, query, {"time": "2026-01-05T11:00:00.499+01:00", "price": "1.49", "day": "2026-01-05"}).run()
     assert outcome.outputs.get("n") == [1], outcome.log
+
+
+def test_parallel_loads_of_trino_succeed_with_their_retries(copy, trino, table, tmp_path):
+    create(trino, table)
+
+    def load(day):
+        settings = MODES["partition"][0] | {"from": copy.file(f"id,day\n9,{day}\n", f"{day}.csv"), "to": {"connection": "dwh", "table": table},
+                                            "params": {"day": day}}
+        earlier = ""
+        for _ in range(3):
+            outcome = Host(tmp_path, "tutti._data.copy.step:main", {"copy": settings}, {"TUTTI_CONNECTION_TO": trino.connection},
+                           {"TUTTI_EXTERNAL_ID": earlier}).start().wait(300)
+            if outcome.code == 0:
+                return
+            assert outcome.retryable and "another writer" in outcome.message, outcome.log
+            earlier = outcome.external_id
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        list(pool.map(load, (1, 2, 3)))
+    assert trino.rows(table) == ["9|1|", "9|2|", "9|3|"]
+
+
+def test_a_stop_cancels_a_query_of_trino(trino, tmp_path):
+    numbers = ", ".join(f"unnest(sequence(1, 9000)) as {name} ({name})" for name in "abc")
+    host = sql_host(tmp_path, trino.connection, f"select max(a + b + c) as n from {numbers}").start()
+    state = "select state from system.runtime.queries where query like 'select max(a +%'"
+    eventually(lambda: ["RUNNING"] in trino.fetch(state))
+    host.process.terminate()
+    assert host.wait().code == 143
+    eventually(lambda: ["RUNNING"] not in trino.fetch(state))

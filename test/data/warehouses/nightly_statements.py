@@ -9,17 +9,23 @@ from unittest import mock
 import duckdb
 import pytest
 import sqlglot
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import rsa
 from sqlalchemy.dialects import mssql
 from test_copy_conformance import MODES
-from warehouse_servers import private_key
 
 from tutti._data import drivers
 from tutti._data.connection import Connection
-from tutti._data.copy import conversion, file_source
-from tutti._data.copy.rows import Column
+from tutti._data.copy import conversion
+from tutti._data.copy.rows import Column, Rows, batches_of, spool
 from tutti._data.copy.settings import Location
 from tutti._data.copy.warehouses.mssql import MssqlTable
 from tutti._data.errors import DataError
+
+
+def private_key():
+    key = rsa.generate_private_key(65537, 2048)
+    return key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()).decode()
 
 
 class Translator:
@@ -112,14 +118,14 @@ def test_types_and_statements_without_a_transaction(copy, request, kind, local):
         assert database.one_row("SELECT count(*) FROM t") == (1,)
 
 
-def test_sql_server_rounds_no_time(copy):
+def test_sql_server_rounds_no_time():
     table = MssqlTable(mock.Mock(backend="mssql", native=mock.Mock(dialect=mssql.dialect())), "t")
     assert [table.definition(Column("a", kind)) for kind in ("timestamp", "timestamptz")] == ["a DATETIME2(6) NULL", "a DATETIMEOFFSET(6) NULL"]
     for native, good, bad in ((mssql.DATETIME(), "2026-01-01 23:59:59.997", "2026-01-01 23:59:59.999"), (mssql.TINYINT(), "255", "-1"),
                               (mssql.SMALLDATETIME(), "2026-01-01 23:59:00", "2026-01-01 23:59:30"), (mssql.REAL(), "1.5", "1234567.89")):
-        rows, _ = file_source.read(Location("from", format="csv", **copy.file(f"a,b\n{good},1\n{bad},1\n")), None)
+        rows = Rows("in.csv", Location("from"), [Column("a")], spool(batches_of([(2, [good]), (3, [bad])])))
         with pytest.raises(DataError, match="row 3"):
-            table.load(conversion.convert(rows.select([0]), [table.column_of("a", native)]), "t")
+            table.load(conversion.convert(rows, [table.column_of("a", native)]), "t")
 
 
 def test_the_login_reaches_the_driver_of_sql_server(monkeypatch):

@@ -1,19 +1,21 @@
-"""Trino, an emulator of Snowflake and a stand-in for Redshift, on loopback. tools/dev/warehouses installs them."""
+"""Trino, an emulator of Snowflake and a stand-in for Redshift, on loopback. tools/dev/warehouses installs them.
+
+No Python environment has all clients, so each is imported on use."""
 
 import contextlib
 import json
 import os
 import subprocess
 import urllib.request
+from unittest import mock
 
-import psycopg2
-import trino
-from cryptography.hazmat.primitives import serialization
-from cryptography.hazmat.primitives.asymmetric import rsa
+import psycopg
 from harness import ROOT, eventually, free_address
 from postgres_harness import Postgres
 from skips import missing_from_conda
 from warehouse_clients import WarehouseClient
+
+from tutti._data.copy.warehouses.snowflake import SnowflakeTable
 
 TRINO = ROOT / "build/trino/opt/trino-server"
 JAVA = [ROOT / "build/trino/bin/java", "-Xmx2g", "-XX:TieredStopAtLevel=1", "-XX:ReservedCodeCacheSize=400m", "-XX:+UseSerialGC", "-Xms1g",
@@ -38,15 +40,12 @@ def _running(command, folder, url, is_ready=lambda _: True):
             process.kill()
 
 
-def private_key():
-    key = rsa.generate_private_key(65537, 2048)
-    return key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()).decode()
-
-
 class TrinoClient(WarehouseClient):
     SPELLINGS = ((r"(?<=, )'[\d-]{10} [\d:]{8}'", r"timestamp \g<0>"),)
 
     def __init__(self, address):
+        import trino
+
         super().__init__("trino", {"name": "dwh", "kind": "trino", "url": f"trino://etl@{address}/lake/shop", "options": {}})
         self._link = trino.dbapi.connect(f"http://{address}", user="etl", catalog="lake", schema="shop")
         self.fetch("create schema if not exists lake.shop")
@@ -58,6 +57,8 @@ class TrinoClient(WarehouseClient):
 @contextlib.contextmanager
 def trino_server(folder):
     """The catalog `lake` has Iceberg tables. The user `writer` cannot create tables."""
+    import trino
+
     if not TRINO.exists():
         missing_from_conda("Trino")
     address = free_address()
@@ -93,7 +94,7 @@ class SnowflakeClient(WarehouseClient):
     def __init__(self, address):
         import snowflake.connector
 
-        options = {"private_key": private_key(), "host": "127.0.0.1", "port": int(address.partition(":")[2]), "protocol": "http"}
+        options = {"password": "secret", "host": "127.0.0.1", "port": int(address.partition(":")[2]), "protocol": "http", "network_timeout": 10}
         super().__init__("snowflake", {"name": "dwh", "kind": "snowflake", "url": "snowflake://etl@acme/dwh/shop", "options": options})
         os.environ["SNOWFLAKE_DISABLE_PLATFORM_DETECTION"] = "true"
         self.link = snowflake.connector.connect(user="etl", account="acme", database="dwh", schema="shop", **options,
@@ -109,7 +110,8 @@ def snowflake_server(folder):
     command = [ROOT / "build/fakesnow/bin/uvicorn", "fakesnow.server:app", "--host", "127.0.0.1", "--port", address.partition(":")[2]]
     with _running(command, folder, f"http://{address}/"):
         client = SnowflakeClient(address)
-        with contextlib.closing(client.link):
+        # The emulator has no temporary tables in a schema.
+        with contextlib.closing(client.link), mock.patch.object(SnowflakeTable, "STAGING_KIND", "TABLE"):
             yield client
 
 
@@ -117,7 +119,7 @@ class RedshiftClient(WarehouseClient):
     def __init__(self, server):
         super().__init__("redshift", {"name": "dwh", "kind": "redshift", "url": server.url.replace("postgresql", "redshift", 1),
                                       "options": {"password": server.password, "sslmode": "disable"}})
-        self._link = psycopg2.connect(server.url, password=server.password)
+        self._link = psycopg.connect(server.url, password=server.password)
         self._link.autocommit = True
 
     def fetch(self, statement):

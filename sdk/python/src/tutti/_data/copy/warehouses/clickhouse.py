@@ -11,7 +11,6 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tutti._data.copy.conversion import with_decimal_digits
-from tutti._data.copy.databases.table import Table
 from tutti._data.copy.rows import Array, Batch, Column, Rows
 from tutti._data.copy.warehouses import clickhouse_partitions, native_types, uploads
 from tutti._data.copy.warehouses.staged import Change, StagedTable
@@ -83,9 +82,6 @@ class ClickhouseTable(StagedTable):
 
     def table_options(self, key: list[Column]) -> str:
         return f"ENGINE = MergeTree ORDER BY tuple({self.column_list(key)})"
-
-    def can_retype(self, old: Column, new: Column) -> bool:
-        return Table.can_retype(self, old, new)
 
     def retype(self, old: Column, new: Column) -> None:
         """The lock keeps a parallel load from casting the values that another one has just stored."""

@@ -42,7 +42,7 @@ class DatabricksTable(StagedTable):
         return [row[1] for row in self.database.all_rows(f"SHOW TABLES {place}LIKE 'tutti_staging_*'")]
 
     def load(self, rows: Rows, quoted_name: str) -> None:
-        cells = ", ".join(f"r[{index}]" for index in range(len(rows.columns)))
+        cells = ", ".join(f"element_at(r, {index + 1})" for index in range(len(rows.columns)))
         array = f"from_json({self.database.placeholder(1)}, 'array<array<string>>')"
         for request in uploads.json_requests(rows):
             self.database.all_rows(f"INSERT INTO {quoted_name} SELECT {cells} FROM (SELECT explode({array}) AS r)", [request])

@@ -11,9 +11,6 @@ from tutti._data.copy.rows import Array, Batch, Column, Rows
 from tutti._data.copy.warehouses import uploads
 from tutti._data.copy.warehouses.staged import Change, StagedTable
 from tutti._data.drivers.base import Database
-from tutti._data.results import Row
-
-_NOT_FOUND = (2003, 2043)
 
 
 class SnowflakeTable(StagedTable):
@@ -22,33 +19,31 @@ class SnowflakeTable(StagedTable):
     SYNONYMS: ClassVar = {"float": "double", "real": "double", "timestamp_tz": "timestamptz", "timestamp_ltz": "timestamptz", "variant": "json",
                           "object": "json", "array": "json"}
     PARSERS: ClassVar = {"binary": "TO_BINARY({}, 'HEX')", "json": "PARSE_JSON({})"}
-    RETYPES = True
+    STAGING_KIND = "TEMPORARY TABLE"  # It needs no permission.
 
     def __init__(self, database: Database, name: str) -> None:
         """A name in lower case means the one without quotes, unless only the quoted one exists."""
         super().__init__(database, name)
         folded = ".".join(map(self._folded, name.split(".")))
-        if folded != name and not self._describe(folded):
-            folded = name if self._describe(name) else folded
+        if folded != name and name.count(".") < 2 and not self._exists(folded) and self._exists(name):
+            folded = name
         super().__init__(database, folded)
 
     def _folded(self, name: str) -> str:
         return str(self.database.native.dialect.denormalize_name(name))
 
-    def _if_found(self, statement: str) -> list[Row] | None:
-        try:
-            return self.database.all_rows(statement)
-        except Exception as error:
-            if getattr(getattr(error, "orig", None), "errno", None) not in _NOT_FOUND:
-                raise
-        return None
-
-    def _describe(self, name: str) -> list[Row]:
-        return self._if_found(f"DESCRIBE TABLE {self.database.quote_name(name)}") or []
+    def _exists(self, name: str) -> bool:
+        database, parts = self.database, name.split(".")
+        view = database.quote_name(".".join([*parts[:-2], "INFORMATION_SCHEMA.TABLES"]))
+        schema = database.placeholder(2) if parts[1:] else "CURRENT_SCHEMA()"
+        query = f"SELECT 1 FROM {view} WHERE table_name = {database.placeholder(1)} AND table_schema = {schema}"
+        return bool(database.all_rows(query, parts[:-3:-1]))
 
     def columns(self) -> list[Column] | None:
-        return [self.column_of(name, native, comment, not_null=nullable == "N", has_default=default is not None, is_generated=kind == "VIRTUAL")
-                for name, native, kind, nullable, default, _, _, _, _, comment, *_ in self._describe(self.name)] or None
+        if not self._exists(self.name):
+            return None
+        return [self.column_of(name, native, not_null=nullable == "N", has_default=default is not None, is_generated=kind == "VIRTUAL")
+                for name, native, kind, nullable, default, *_ in self.database.all_rows(f"DESCRIBE TABLE {self.quoted_name}")]
 
     def has_schema(self) -> bool:
         catalog, _, schema = self.schema.rpartition(".")
@@ -63,7 +58,7 @@ class SnowflakeTable(StagedTable):
         return pc.replace_substring(cells, "Infinity", "inf") if rows.columns[index].type == "float" else cells
 
     def create_staging_table(self, staging: str, definitions: str) -> None:
-        self.database.all_rows(f"CREATE TEMPORARY TABLE {staging} ({definitions})")
+        self.database.all_rows(f"CREATE {self.STAGING_KIND} {staging} ({definitions})")
 
     def load(self, rows: Rows, quoted_name: str) -> None:
         self.database.all_rows(f"CREATE TEMPORARY STAGE {quoted_name}")

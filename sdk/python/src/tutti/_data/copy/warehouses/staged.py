@@ -121,23 +121,6 @@ class StagedTable(Table):
                 raise DataError(f"another load has defined the table {self.name} meanwhile: {error}", platform=True) from None
             raise
 
-    def can_retype(self, old: Column, new: Column) -> bool:
-        return old.is_untyped and super().can_retype(old, new)
-
-    def retype(self, old: Column, new: Column) -> None:
-        """Replaces the empty column. It is renamed first, so that it can be restored if another load has filled it meanwhile."""
-        database, alter = self.database, f"ALTER TABLE {self.quoted_name}"
-        name, former = database.quote_identifier(old.name), f"tutti_untyped_{os.urandom(4).hex()}"
-        if new.type == "text":
-            database.all_rows(f"COMMENT ON COLUMN {self.quoted_name}.{name} IS ''")
-            return
-        database.all_rows(f"{alter} RENAME COLUMN {name} TO {former}")
-        if database.one_row(f"SELECT count({former}) FROM {self.quoted_name}")[0]:
-            database.all_rows(f"{alter} RENAME COLUMN {former} TO {name}")
-            raise DataError(f'another load has filled the column "{old.name}" of {self.name} meanwhile', platform=True)
-        self.add(new)
-        database.all_rows(f"{alter} DROP COLUMN {former}")
-
     # -- staging ----
 
     def write(self, rows: Rows, *, replaces: bool, key: list[int], where: Condition | None) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from typing import ClassVar
 
 from tutti._data.copy.plan import Target
@@ -55,6 +56,23 @@ class TrinoTable(StagedTable):
         """These connectors reject other precisions."""
         has_milliseconds = (self._connector, column.type) in (("hive", "timestamp"), ("delta_lake", "timestamptz"))
         return super().type_name(column).replace("(6)", "(3)") if has_milliseconds else super().type_name(column)
+
+    def can_retype(self, old: Column, new: Column) -> bool:
+        return old.is_untyped and super().can_retype(old, new)
+
+    def retype(self, old: Column, new: Column) -> None:
+        """Replaces the empty column. It is renamed first, so that it can be restored if another load has filled it meanwhile."""
+        database, alter = self.database, f"ALTER TABLE {self.quoted_name}"
+        name, former = database.quote_identifier(old.name), f"tutti_untyped_{os.urandom(4).hex()}"
+        if new.type == "text":
+            database.all_rows(f"COMMENT ON COLUMN {self.quoted_name}.{name} IS ''")
+            return
+        database.all_rows(f"{alter} RENAME COLUMN {name} TO {former}")
+        if database.one_row(f"SELECT count({former}) FROM {self.quoted_name}")[0]:
+            database.all_rows(f"{alter} RENAME COLUMN {former} TO {name}")
+            raise DataError(f'another load has filled the column "{old.name}" of {self.name} meanwhile', platform=True)
+        self.add(new)
+        database.all_rows(f"{alter} DROP COLUMN {former}")
 
     def parsed(self, column: Column, value: str) -> str:
         return f"CAST({super().parsed(column, value)} AS {column.native_type})" if column.type == "text" else super().parsed(column, value)
