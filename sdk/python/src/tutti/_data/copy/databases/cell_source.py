@@ -26,8 +26,8 @@ from tutti._data.results import Result
 
 # The Python types of the values that a column of each declared type can have.
 _VALUE_TYPES: dict[str, set[type]] = {"integer": {int}, "float": {float, str}, "decimal": {int, float, decimal.Decimal},
-                                      "binary": {bytes, bytearray}, "text": {str}, "boolean": {bool}, "time": {datetime.time}, "date": {str, datetime.date},
-                                      "timestamp": {str, datetime.datetime}, "timestamptz": {str, datetime.datetime}}
+                                      "binary": {bytes, bytearray}, "text": {str}, "boolean": {bool}, "time": {datetime.time},
+                                      "date": {str, datetime.date}, "timestamp": {str, datetime.datetime}, "timestamptz": {str, datetime.datetime}}
 
 
 def read(database: Database, query: Query, rows: Rows, limit: int | None, *, is_sqlite: bool) -> Rows:

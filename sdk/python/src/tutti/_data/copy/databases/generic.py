@@ -71,8 +71,10 @@ class GenericTable(Table):
                  (sql.Date, "date"), (sql.Time, "time"), (sql.LargeBinary, "binary"))
         type_name = next((name for kind, name in kinds if isinstance(native, kind)), "text")
         size = type(native).__name__ if self.database.backend in _WITH_STANDARD_SIZES else ""
-        limits: dict[str, Any] = {"text": {"max_length": getattr(native, "length", None)}, "float": {"float_bits": 32 if size == "REAL" else 64},
-                                  "decimal": {name: getattr(native, name, None) for name in ("precision", "scale")}}.get(type_name, {})
+        by_type: dict[str, dict[str, Any]] = {
+            "text": {"max_length": getattr(native, "length", None)}, "float": {"float_bits": 32 if size == "REAL" else 64},
+            "decimal": {name: getattr(native, name, None) for name in ("precision", "scale")}}
+        limits = by_type.get(type_name, {})
         if type_name == "integer":
             limits = {"integer_range": integer_range(_INTEGER_BITS.get(size, 64), signed=not getattr(native, "unsigned", False))}
         if type_name in ("timestamp", "time"):

@@ -63,7 +63,7 @@ def _values(rows: Rows, batch: Batch, index: int) -> list[Any]:
     if column.type == "text":
         cells = text(rows, batch, index)
         rows.reject(batch, index, pc.match_substring(cells, "\0"), "has a NUL character, which the driver cannot send")
-        if column.max_length:
-            rows.reject(batch, index, pc.greater(pc.binary_length(cells), column.max_length), f"is longer than the column's {column.max_length} bytes")
+        if size := column.max_length:
+            rows.reject(batch, index, pc.greater(pc.binary_length(cells), size), f"is longer than the column's {size} bytes")
     values = python_values(rows, batch, index)
     return [None if value is None else value.hex() for value in values] if column.type == "binary" else values
