@@ -137,7 +137,7 @@ def test_a_window_sets_the_arguments_of_its_bounds(node):
     node.signal("py/days", day=dt.date(2024, 3, 1))
     eventually(lambda: node.get("/workflows/windowed/instances?first=1")["elements"])
     assert node.get_run(windowed).result(PATIENCE) == [dt.date(2024, 3, 1), dt.date(2024, 2, 24), dt.date(2024, 3, 1)]
-    assert node.submit(windowed, day=dt.date(2024, 5, 7)).result(PATIENCE)[1] == dt.date(2024, 5, 1)
+    assert node.submit(windowed, run_time=dt.datetime(2024, 5, 7, tzinfo=dt.timezone.utc)).result(PATIENCE)[1] == dt.date(2024, 5, 1)
 
 
 def test_a_step_and_a_worker_read_the_events_of_their_run(node):

@@ -280,8 +280,6 @@ private:
                       });
       next.strategy = below(2) == 0 || next.waits ? "parallel\nworkflow_concurrency: 8"
                                                   : "sequential";
-      for (const auto input : next.inputs)
-        next.mappings[input] = choose_mapping(next, input);
       add(std::move(next));
     }
     for (std::size_t index = 0; index < datasets_.size(); ++index)
@@ -312,6 +310,8 @@ private:
                                                           "day: daily, region: [eu, us]"},
                                                          {grain::day, "day: daily"},
                                                          {grain::week, "week: weekly"}};
+    for (const auto input : next.inputs)
+      next.mappings[input] = choose_mapping(next, input);
     next.name = "d" + std::to_string(datasets_.size());
     declare(*this, fmt::format("name: {}, timezone: Europe/Berlin, partitions: {{{}}}", next.name,
                                dimensions.at(next.unit)));
