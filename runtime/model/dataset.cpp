@@ -3,6 +3,8 @@
 #include "runtime/model/json.hpp"
 #include "runtime/model/signals/table_names.hpp"
 
+#include <boost/json/value.hpp>
+
 #include <algorithm>
 #include <set>
 #include <span>
@@ -130,22 +132,22 @@ private:
   }
 
   /// An integer is a position among the writes and then the reads.
-  const json_value& resolved(const json_value& item) const {
+  std::optional<reported_dataset> resolved(const json_value& item) const {
     if (!item.is_int64())
-      return item;
+      return entry_of(item);
     auto index = static_cast<std::size_t>(item.get_int64());
     for (const auto list : {elements(writes_), elements(reads_)}) {
       if (index < list.size())
-        return list[index];
+        return entry_of(list[index]);
       index -= list.size();
     }
-    return item;
+    return std::nullopt;
   }
 
   std::vector<dataset> referenced(const json_value& list) {
     std::vector<dataset> found;
     for (const auto& item : elements(list))
-      if (const auto entry = entry_of(resolved(item));
+      if (const auto entry = resolved(item);
           entry && spend(entry->name_space.size() + entry->name.size())
           && (listed_.contains(entry->id()) || add(*entry, report_.reads)))
         found.push_back(entry->id());

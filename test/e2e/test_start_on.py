@@ -190,12 +190,11 @@ def test_a_date_key_that_is_a_midnight_sets_the_date_of_the_run(node):
     assert sorted(values(node, "midnights", 3, "day", "date")) == [(day, day[:10].replace("-", "")) for day in days]
 
 
-def test_a_backfill_needs_the_file_of_a_loaded_day(node):
+def test_a_backfill_uses_the_file_of_a_loaded_day(node):
     push(node, "loader", start_on={"l/files": {"day": "$day", "path": "$file"}}, file="a.csv")
     send(node, "l/files", day=20250102, path="b.csv")
     wait_for_runs(node, "loader", 1)
     backfill = ("backfill", "loader", "--from", "2025-01-02", "--to", "2025-01-02", "--name", "again")
-    assert "that date has [b.csv]" in node.tutti(*backfill, "--dry-run", "-o", "text").stderr
-    assert "-p file=VALUE" in node.tutti(*backfill, code=4).stderr
-    node.tutti(*backfill, "-p", "file=b.csv", "--wait")
+    node.tutti(*backfill, "--wait")
+    assert "-p file=VALUE" in node.tutti("backfill", "loader", "--from", "2025-01-03", "--to", "2025-01-03", code=4).stderr
     assert values(node, "loader", 2, "file") == [("b.csv",)] * 2

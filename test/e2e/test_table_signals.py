@@ -56,7 +56,7 @@ def test_a_table_of_another_connection_is_not_announced_and_its_reader_is_warned
     start(node, "foreign")
     assert wait_for_runs(node, "foreign", 1) == ["SUCCEEDED"]
     assert "[table:hr/pay] is not announced" in json.dumps(node.get("/workflows/foreign/instances/1/runs/1/steps/s1/attempts/1"))
-    assert node.get("/signals?name=table:dwh/own")["elements"]
+    assert node.get("/signals?name=table:dwh/own&first=1")["elements"]
     reader = push(node, "payroll", start_on={"table:hr/pay": DAY})
     assert "no run has written [table:hr/pay]" in reader.stderr
 

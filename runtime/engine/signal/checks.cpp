@@ -1,5 +1,6 @@
 #include "runtime/engine/signal/checks.hpp"
 
+#include "runtime/base/invariant.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/rows/rows.hpp"

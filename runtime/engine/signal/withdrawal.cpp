@@ -8,6 +8,8 @@
 #include "runtime/model/json.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 
+#include <boost/json/value.hpp>
+
 #include <fmt/format.h>
 
 #include <algorithm>
