@@ -84,7 +84,7 @@ def test_own_types_and_engines(copy, clickhouse, table):
                      "at DateTime64(9, 'Asia/Tokyo')) engine ReplacingMergeTree order by id")
     clickhouse.fetch("create table TUTTI_STAGING_1000000000_0123456789AB (n Int8) engine Memory")
     records = [{"id": 1, "tag": "", "kind": None, "uid": None, "at": None},
-               {"id": 2**64 - 1, "tag": "x", "kind": "a", "uid": "61f0c404-5cb3-11e7-907b-a6006ad3dba0", "at": "2026-01-01 00:00:00.123456+00:00"}]
+               {"id": 2**64 - 1, "tag": "x", "kind": "a", "uid": "61f0c404-5cb3-11e7-907b-a6006ad3dba0", "at": "2026-01-01T00:00:00.123456+00:00"}]
     for _ in range(2):
         copy(copy.file("\n".join(map(json.dumps, records)), "in.jsonl"), clickhouse.place(table), mode="merge", key=["id"])
     assert "UUID" in copy.error(copy.file("id,tag,uid\n3,y,nonsense\n"), clickhouse.place(table), mode="replace")

@@ -76,7 +76,7 @@ class Driver(Database):
             self._set_autocommit(enabled=True)
         # Some drivers stream with a cursor on the server, which accepts only a plain query.
         streams = self._in_transaction and re.match(r"\s*select\b(?!.*\binto\b)", text, re.IGNORECASE | re.DOTALL) is not None
-        streams = streams and ";" not in text
+        streams = streams and ";" not in text and (self.capabilities.transactions or not self._postgresql_driver)
         with self._watching_cursor():
             result = self.native.execute(*self._statement(text, values), execution_options={"stream_results": streams})
         if not result.returns_rows:

@@ -31,6 +31,8 @@ class Move(NamedTuple):
 
 
 class CursorStore:
+    KEY: tuple[int, ...] = (0, 1)
+
     def __init__(self, database: Database, target: str) -> None:
         schema, _, self._target = target.rpartition(".")
         self._database = database
@@ -59,7 +61,7 @@ class CursorStore:
     def create(self) -> None:
         self.check_transactions()
         if self._table.columns() is None:
-            self._table.create([Column(name, "text") for name in ("target_table", *Position._fields)], [0, 1])
+            self._table.create([Column(name, "text") for name in ("target_table", *Position._fields)], list(self.KEY))
 
     def check_transactions(self) -> None:
         if not self._database.is_transactional(self._prefix + self._target):

@@ -15,6 +15,8 @@ PENDING = "pending-"  # Stored, before the `load_id` of a marker.
 
 
 class MarkedCursorStore(CursorStore):
+    KEY = ()
+
     _database: Warehouse
 
     def positions(self) -> list[Position]:
