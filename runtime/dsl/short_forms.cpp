@@ -10,7 +10,9 @@
 #include "runtime/dsl/yaml_json.hpp"
 #include "runtime/model/durations.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/signals/signal_keys.hpp"
 #include "runtime/model/signals/table_names.hpp"
+#include "runtime/model/signals/window_reader.hpp"
 #include "runtime/model/time_trigger_date.hpp"
 
 #include <boost/json/value.hpp>
@@ -422,6 +424,16 @@ bool is_signal_map(const node& x) {
 }
 
 json::value read_wait_for(const node& x, const path& where, const form_context& ctx) {
+  for (const auto& signals : one_or_many(x))
+    for (const auto& signal : signals.entries)
+      for (const auto& param : signal.value.entries)
+        if (const json::value text(param.value.text);
+            model::is_date_key_name(param.key.text) && model::is_window(text))
+          if (const auto window = model::read_window(text);
+              window && window->unit == model::period_unit::day)
+            ctx.in.out.hint(warning_scope::edition_2, param.value.at, where,
+                            "wait_for appends this offset as a string; move it to start_on, "
+                            "or use a date such as $RUN_DATE_MINUS_1");
   return signal_list(x, where, ctx, true);
 }
 

@@ -133,6 +133,12 @@ def test_a_bad_trigger_is_rejected_with_its_line(node, start_on, message):
     assert "workflow.yaml:4:" in error
 
 
+@pytest.mark.parametrize(("value", "warns"), [("$day-1", True), ("$month-01", False)])
+def test_an_offset_in_wait_for_gets_a_warning(node, value, warns):
+    text = f"workflow: {{id: offset, owner: ana, day: x, month: x, jobs: [job: {{id: a, type: noop, wait_for: {{a: {{day: {value}}}}}}}]}}"
+    assert ("appends this offset" in node.tutti("validate", node.file(text), "-o", "text").stderr) == warns
+
+
 @pytest.mark.parametrize(("job", "keys", "hint"), [
     ({"script": "cat $file"}, {}, "$file comes from a signal"), ({"script": "cat $path"}, {"path": "in/$file"}, "$file comes from a signal"),
     ({"script": 'cat "$$FILE" $day', "env": {"FILE": "$file"}}, {}, None), ({"script": "cat $file"}, {"file": 1}, None),
