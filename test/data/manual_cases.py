@@ -202,6 +202,7 @@ CASES = {
     "guide/start-on:sessions": Case("building the sessions of 20260101",
                                     signals={"db/clicks": {"day": 20260101, "rows": 8}, "db/users": {"date": 20260101}}),
     "guide/start-on:revenue": Case(signals={"db/orders": {"day": 20260101, "region": "eu"}, "db/rates": {"day": 20260101}}),
+    "guide/tables:report": Case("the orders of 20260101 are loaded", signals={"table:dwh/orders": {"day": 20260101}}),
     "guide/templates:trim": Case('"row_count": 1'),
     "guide/templates:purge": Case("keeping 30 days of events", context="- job: {id: trim, type: purge, params: {table: events}}\n"),
     "guide/templates:publish": Case("published … rows"),

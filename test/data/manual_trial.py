@@ -108,7 +108,7 @@ class Trial:
             self.connect(name, **self.world.connection(name, self.directory))
 
     def _push(self, file):
-        assert re.sub(r"tutti: bundle .*\n", "", self.node.tutti("push", file).stderr) == ""
+        assert re.sub(r"(tutti: bundle|.*no run has written) .*\n", "", self.node.tutti("push", file).stderr) == ""
 
     def _received(self):
         return "".join(f"{line}\n" for line in self.world.received if self.prefix in line)
@@ -118,7 +118,8 @@ class Trial:
         workflow = yaml.safe_load(file.read_text())["workflow"]
         self.workflow_id = workflow["id"]
         for name, params in self.case.signals.items():
-            self.node.ok("POST", "/signals", {"name": self.prefix + name, "params": json.loads(self.localize(json.dumps(params)))})
+            stored = name if name.startswith("table:") else self.prefix + name
+            self.node.ok("POST", "/signals", {"name": stored, "params": json.loads(self.localize(json.dumps(params)))})
         if not workflow.keys() & {"start_on", "signal_triggers"}:
             self.node.ok("POST", f"/workflows/{self.workflow_id}/versions/active/actions/start",
                          {"initiator": {"type": "manual"}, "run_params": {"RUN_TS": {"type": "LONG", "value": RUN_TS}}})
