@@ -24,3 +24,13 @@ def test_a_node_installs_the_libraries_of_lake_tables(start_node, tmp_path):
     node = start_node("--uv", ROOT / "build/python/bin/uv", "--sandbox", "off", python="/usr/bin/python3")
     check_node(node, tmp_path)
     assert len(list(node.data.glob("environments/*/lib/*/site-packages/deltalake"))) == 1
+
+
+def test_a_node_installs_the_driver_of_a_warehouse(start_node, postgres):
+    node = start_node("--uv", ROOT / "build/python/bin/uv", python="/usr/bin/python3")
+    postgres.register(node)
+    url = postgres.url.replace("postgresql", "redshift", 1)
+    node.ok("POST", "/connections", {"connection": {"name": "red", "url": url, "sslmode": "disable", "password": {"secret": "dwh/password"}}})
+    copy = "{from: {connection: red, query: select 7 as n}, to: {connection: red, table: raw.numbers}, mode: replace}"
+    node.run(f"workflow: {{id: load, owner: ana, jobs: [job: {{id: work, copy: {copy}}}]}}")
+    assert postgres.psql("select n from raw.numbers") == "7"
