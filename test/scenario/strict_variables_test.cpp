@@ -21,6 +21,11 @@ void push_strict(world& w, const std::string& keys, const std::string& id = "wf"
   REQUIRE(w.ask(engine::workflow_entity(id), strict_push(keys, id)));
 }
 
+/// The business dates exist only with a calendar.
+void push_with_calendar(world& w, const std::string& keys, const std::string& id = "wf") {
+  push_strict(w, "calendar: {weekdays: MON-FRI}, " + keys, id);
+}
+
 std::string variable_of(const world& w, const std::string& step, const std::string& name,
                         const run_at& run = {}) {
   const auto id = engine::step_entity(run.workflow, run.instance, 1, step);
@@ -61,13 +66,14 @@ void check_built_ins(const world& w, const std::string& step, const run_at& run 
 
 TEST_CASE("strict code gets each built-in param in jobs, loops, subworkflows and hooks") {
   world w;
-  push_strict(w, "jobs: [" + job_with_references("below") + "]", "child");
+  push_with_calendar(w, "jobs: [" + job_with_references("below") + "]", "child");
   // Dates in this zone need the expression language.
-  push_strict(w, "schedule: '0 6 * * *', timezone: CET, time_trigger_disabled: true, jobs: ["
-                   + job_with_references("a")
-                   + ", subworkflow: {id: child}, foreach: {id: f, ranges: {i: {to: 1}}, jobs: ["
-                   + job_with_references("inner") + "]}, job: {id: b, type: noop, on_success: {"
-                   + job_with_references("on_b") + "}}]");
+  push_with_calendar(
+    w, "schedule: '0 6 * * *', timezone: CET, time_trigger_disabled: true, jobs: ["
+         + job_with_references("a")
+         + ", subworkflow: {id: child}, foreach: {id: f, ranges: {i: {to: 1}}, jobs: ["
+         + job_with_references("inner") + "]}, job: {id: b, type: noop, on_success: {"
+         + job_with_references("on_b") + "}}]");
   w.start();
   check_built_ins(w, "a");
   check_built_ins(w, "on_b");
@@ -79,7 +85,7 @@ TEST_CASE("strict code gets each built-in param in jobs, loops, subworkflows and
 
 TEST_CASE("the built-in variables of strict code follow the params of the start") {
   world w;
-  push_strict(w, "jobs: [" + job_with_references("a") + "]");
+  push_with_calendar(w, "jobs: [" + job_with_references("a") + "]");
   auto request = w.start_order();
   request.request.run_params
     = {{"TARGET_RUN_DATE", model::make_param(model::value{std::string{"20260301"}})}};
