@@ -106,6 +106,8 @@ TEST_CASE(
   batches.land(2, "18");
   CHECK(!batches.rejects(1, "", "again"));
   CHECK(batches.rejects(2, "has [18], but the default is [17]"));
+  batches.land(3, "17");
+  CHECK(batches.files_of_backfill(2, 2) == "17");
 }
 
 } // namespace tutti::scenario

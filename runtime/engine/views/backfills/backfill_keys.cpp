@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 namespace tutti::engine::views {
 
@@ -28,6 +29,22 @@ bool is_done_or_busy(const key_record& record) {
   return record.is_busy() || (record.last && record.last->state == time_state::succeeded);
 }
 
+/// Whether the recent events of several dates have had that value.
+result<bool> is_recurring_value(const row_reader& reader, const std::string& workflow_id,
+                                const std::string& name, const std::string& value) {
+  std::set<time_ms> dates;
+  auto left = 10 * records_of_date_max;
+  const auto visit = [&](std::string_view, const key_record& record) {
+    if (record.has_offers() && recorded_value(record, name) == value)
+      dates.insert(record.key.time);
+    return dates.size() < 2 && --left > 0;
+  };
+  const auto prefix = rows::key_prefix(workflow_id, key_row::record);
+  TUTTI_TRY(scan_rows_back<key_record>(reader, prefix,
+                                       prefix + work_key{.kind = key_kind::sequence}.id(), visit));
+  return dates.size() > 1;
+}
+
 } // namespace
 
 recorded_keys::recorded_keys(const shard_reader& from, const model::workflow& definition,
@@ -37,7 +54,18 @@ recorded_keys::recorded_keys(const shard_reader& from, const model::workflow& de
     plan_(plan),
     id_(plan.workflow.workflow_id),
     rows_(from.of(workflow_entity(id_))),
-    names_(defaulted_keys(definition, plan.asked.run_params)) {}
+    names_(defaulted_keys(definition, plan.asked.run_params)) {
+  // Such a default names a part of every date, like a store, even if it is a number or a path.
+  const auto has_recurring_default = [&](const std::string& name) {
+    const auto value = default_of_key(definition, plan.asked.run_params, name, 0).value_or("");
+    if (value.empty())
+      return false;
+    const auto recurs = is_recurring_value(rows_, id_, name, value);
+    return recurs && *recurs;
+  };
+  if (std::ranges::all_of(names_, has_recurring_default))
+    names_.clear();
+}
 
 result<bool> recorded_keys::apply(expected_keys& keys, backfill_slot& slot) {
   // The sweep of a large backfill owns its times before it has listed them.
@@ -138,6 +166,12 @@ std::vector<std::string> recorded_keys::keys_from_events(const backfill_slot& sl
 
 status recorded_keys::take_params(backfill_slot& slot, const key_record& record,
                                   const std::vector<std::string>& names) {
+  // A backfill that the defaults serve also works with members of protocol 5.
+  if (std::ranges::all_of(names, [&](const std::string& name) {
+        return default_of_key(definition_, plan_.asked.run_params, name, slot.day)
+               == recorded_value(record, name);
+      }))
+    return unit{};
   const auto key = record.key.id();
   const auto offer = TUTTI_TRY(read_row<start_run>(rows_, rows::of_key(id_, key_row::offer, key)));
   const auto kept
