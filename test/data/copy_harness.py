@@ -32,6 +32,7 @@ class Copier:
         self.directory = directory
         self.external_ids = []
         self._monkeypatch = monkeypatch
+        monkeypatch.setattr("tutti._runtime.run_warnings._pending", {})
         monkeypatch.chdir(directory)
         monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
         monkeypatch.setenv("TUTTI_OUTPUT", str(directory / ".output"))

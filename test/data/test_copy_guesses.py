@@ -27,9 +27,9 @@ def test_only_a_column_of_numbers_settles_another(copy, capsys):
     assert "ambiguous" in copy.error(copy.file('ip,bytes\n192.168.100.200,"1,234"\n'), preview=True)
     assert "ambiguous" in copy.error(copy.file("version;n\n1.5;1.234\n"), preview=True, columns={"version": "text"})
     copy.records(copy.file("rate;day\n1,5;15.01.2026\n"))
-    assert "warning" not in capsys.readouterr().out
+    assert "warning" not in capsys.readouterr().err
     assert copy.records(copy.file("rate;n\n1,5;1.234\n")) == [{"rate": 1.5, "n": 1234}]
-    assert 'warning: the column "n" is read like "rate"' in capsys.readouterr().out
+    assert 'warning: the column "n" is read like "rate"' in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("value", ["1.10", "+49", "1.2.2026", 7])

@@ -4,8 +4,13 @@ import datetime
 import os
 import random
 
+import duckdb
 import pytest
 from database_clients import DATABASES, client_of
+
+from tutti._data import drivers
+from tutti._data.connection import Connection
+from tutti._data.errors import DataError
 
 SEEDS = range(int(os.environ.get("TUTTI_COPY_SEEDS", "1")))
 SERIES = {"evolve": True, "new_columns": "add", "rename": {"Rate %": "rate", "pct": "rate"}, "null_values": {"rate": ["NA"]}}
@@ -106,9 +111,53 @@ def test_widening_keeps_stored_values_and_accepts_no_bad_cell(copy, database, ta
 
 def test_a_declared_limit_is_not_widened_and_a_view_is_named(copy, request, tmp_path, table):
     database = client_of("postgresql", request, tmp_path)
-    database.run(f"create table {table} (a smallint, b numeric(5,2), c bigint); create view v_{table} as select c from {table}")
+    database.run(f"create table {table} (a smallint, b numeric(5,2), c bigint); create materialized view v_{table} as select c from {table}")
     for row, message in (("1.5,1,1", "has a fraction"), ("1,1.005,1", "2 decimal places"), ("1,1,1.5", f"v_{table}")):
         assert message in copy.error(copy.file(f"a,b,c\n{row}\n"), database.place(table), mode="append", evolve=True)
+
+
+def test_postgresql_keeps_views_with_their_owners_grants_and_options(copy, request, tmp_path):
+    database, settings = client_of("postgresql", request, tmp_path), {"mode": "append", "evolve": True}
+    target = database.place("viewed.t")
+    copy(copy.file("id,n,code\n1,,\n"), target, **settings)
+    database.run("""create role analyst; create role guest; create view viewed.z with (security_barrier) as select id, n from viewed.t;
+        create view viewed."A" as select max(z.n) as top, '%' as unit from viewed.z, viewed.t where t.n = z.n;
+        create view viewed.codes as select lower(code) from viewed.t; comment on view viewed.z is 'it''s'; comment on column viewed.z.n is 'n';
+        grant select on viewed.z, viewed.t to analyst with grant option; alter view viewed."A" owner to analyst; grant select on viewed."A" to public;
+        alter default privileges in schema viewed grant select on tables to guest""")
+    query = ("select relname, relowner, relacl, reloptions, obj_description(oid), col_description(oid, 2) from pg_class "
+             "where relnamespace = 'viewed'::regnamespace and relkind = 'v' order by 1")
+    before = database.run(query)
+    assert "the view viewed.codes cannot" in copy.error(copy.file("id,n,code\n2,1,5\n"), target, **settings)
+    copy(copy.file("id,n,code\n2,9.5,a\n3.5,1200.5,b\n"), target, **settings)
+    assert (database.run(query), database.rows('viewed."A"')) == (before, ["1200.5|%"])
+
+
+def test_a_decimal_follows_the_digits_of_its_source(copy, request, tmp_path):
+    duck = client_of("duckdb", request, tmp_path)
+    for value, declared in (("1.25", "decimal(5,2)"), ("1.125", "decimal(9,3)")):
+        copy(copy.file(f"n\n{value}\n"), {"path": "n.parquet"}, columns={"n": declared}, mode="replace")
+        copy({"path": "n.parquet"}, duck.place("t"), mode="append", evolve=True)
+    assert duck.rows("t") == ["1.125", "1.250"]
+
+
+def test_a_new_duckdb_file_has_the_old_format_and_an_error_names_the_upgrade(copy, tmp_path):
+    link = {"name": "db", "kind": "duckdb", "url": f"duckdb:///{tmp_path}/new.duckdb", "options": {}}
+    copy(copy.file("n\n1\n"), {"connection": link, "table": "t"}, mode="append", evolve=True)
+    with pytest.raises(DataError, match=r"using storage version v1\.0\.0") as raised, drivers.connect(Connection(**link)) as database:
+        database.execute("create table v (a variant)")
+    with duckdb.connect() as memory:
+        memory.execute(str(raised.value).rpartition("database: ")[2])
+    with drivers.connect(Connection(**link)) as database:
+        database.execute("create table v (a variant)")
+
+
+def test_files_may_spell_years_and_coordinates_differently(copy, sqlite):
+    copy.file("day,lat,version\n3/2/20,33.8820,1.10\n", "1.csv")
+    copy.file("day,lat,version\n03/04/2020,33.882,1.1\n2020-03-05,-1.5,1.2\n", "2.csv")
+    (warning,) = copy({"path": "*.csv", "date_format": "MM/DD/YY"}, sqlite.place("t"), mode="append")["tutti_warnings"]
+    assert warning.startswith('[column_guessed] the column "version" is text')
+    assert sqlite.rows("t") == ["2020-03-02|33.882|1.10", "2020-03-04|33.882|1.1", "2020-03-05|-1.5|1.2"]
 
 
 def test_sqlite_keeps_views_and_indexes_and_rolls_a_new_type_back(copy, sqlite):
@@ -163,7 +212,7 @@ def test_a_cursor_on_the_file_name_loads_each_file_once_despite_the_load_time(co
 
 def test_a_marker_for_all_columns_warns_in_one_that_is_declared_as_text(copy, capsys):
     copy.records(copy.file("country,n\nDE,NA\nNA,1\n", null_values=["NA"]), columns={"country": "text"})
-    assert capsys.readouterr().out.count('warning: from.null_values also applies to the text column "country"') == 1
+    assert capsys.readouterr().err.count('warning: from.null_values also applies to the text column "country"') == 1
 
 
 def test_markers_and_conventions_of_the_source_spare_other_columns(copy):

@@ -2,6 +2,7 @@
 
 import datetime as dt
 import decimal
+import json
 import random
 import struct
 
@@ -100,3 +101,21 @@ def test_a_sql_step_binds_a_date(copy, database, table, tmp_path):
     database.release()
     outcome = sql_host(tmp_path, database.connection, query, {"RUN_DATE": 20260105, "days": ["2026-01-05"]}, transaction=False).run()
     assert outcome.outputs.get("n") == [1], outcome.log
+
+
+def test_integers_are_widened(copy, database, table):
+    for content in ("id,n\n1,10\n", "id,n\n2,10.5\n"):
+        copy(copy.file(content), database.place(table), mode="append", evolve=True)
+    assert database.run(f"select sum(n) from {table}") == "20.5"
+
+
+def test_nested_values_arrive_unchanged_or_fail(copy, database, table):
+    part, required = ("row", "") if database.kind == "trino" else ("Tuple", "not null")
+    database.run(f"create table {table} (id integer, sizes Array(integer) {required}, tags Map(varchar, varchar) {required}, "
+                 f"part {part}(a integer) {required})")
+    row = {"id": 1, "sizes": [1, 2], "tags": {"k": "it's"}, "part": {"a": 3}}
+    for _ in range(2):
+        copy(copy.file(json.dumps(row), "in.jsonl"), database.place(table), mode="merge", key=["id"])
+    for change in ({"sizes": [1.5]}, {"tags": {"k": 1}}):
+        assert "would become" in copy.error(copy.file(json.dumps(row | change), "in.jsonl"), database.place(table), mode="replace")
+    assert database.run(f"select sizes[2], tags['k'], part.a from {table}") == "2|it's|3"

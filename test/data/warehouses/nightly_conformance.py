@@ -19,9 +19,9 @@ globals().update({name: test for suite in (test_copy_conformance, test_copy_ware
 
 # Parts of the names of the tests that a system does not run.
 LEFT_OUT = {
-    "trino": [],
-    "snowflake": ["interruption", "gets_its_type_later", "unsettled_cursor"],
-    "redshift": ["gets_its_type_later", "unsettled_cursor"],
+    "trino": ["are_widened"],
+    "snowflake": ["interruption", "are_widened", "nested_values", "gets_its_type_later", "unsettled_cursor"],
+    "redshift": ["nested_values", "unsettled_cursor"],
 }
 
 
@@ -70,7 +70,7 @@ def test_a_user_of_trino_who_cannot_create_tables(copy, trino, table, capsys):
     assert "range" in copy.error(copy.file(f"id\n1\n{2**31}\n"), target, mode="replace")
     assert trino.rows(table) == OLD
     copy(copy.file(NEW), target, mode="replace")
-    assert (trino.rows(table), "one by one" in capsys.readouterr().out) == (MODES["replace"][2], True)
+    assert (trino.rows(table), "one by one" in capsys.readouterr().err) == (MODES["replace"][2], True)
 
 
 def test_trino_compares_strings_with_times_and_decimals(trino, tmp_path):
@@ -108,3 +108,9 @@ def test_a_stop_cancels_a_query_of_trino(trino, tmp_path):
     host.process.terminate()
     assert host.wait().code == 143
     eventually(lambda: ["RUNNING"] not in trino.fetch(state))
+
+
+@pytest.mark.parametrize(("kind", "count"), [("redshift", 4_000), ("trino", 55_000)])
+def test_the_cursor_of_a_large_day_fits_the_warehouse(copy, start, table, kind, count):
+    source = copy.file("id,day\n" + "".join(f"{number},1\n" for number in range(count)))
+    assert copy(source, start(kind).place(table), mode="merge", key=["id"], cursor={"column": "day"})["row_count"] == count

@@ -118,6 +118,13 @@ def test_types_and_statements_without_a_transaction(copy, request, kind, local):
         assert database.one_row("SELECT count(*) FROM t") == (1,)
 
 
+def test_bigquery_widens_integers_and_warns_of_an_empty_column(copy, bigquery):
+    link, connection = bigquery
+    first, _ = (copy(copy.file(f"n,note\n{n},\n"), {"connection": connection, "table": "t"}, mode="append", evolve=True) for n in (1, 1.5))
+    assert '"note" is empty' in first["tutti_warnings"][0]
+    assert link.duck.execute("select sum(n) from t").fetchall() == [(2.5,)]
+
+
 def test_sql_server_rounds_no_time():
     table = MssqlTable(mock.Mock(backend="mssql", native=mock.Mock(dialect=mssql.dialect())), "t")
     assert [table.definition(Column("a", kind)) for kind in ("timestamp", "timestamptz")] == ["a DATETIME2(6) NULL", "a DATETIMEOFFSET(6) NULL"]

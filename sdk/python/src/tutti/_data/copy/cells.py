@@ -18,6 +18,7 @@ from tutti._data.copy import date_text, number_text
 from tutti._data.copy.arrays import data_bytes, mapped, strings, to_text
 from tutti._data.copy.conventions import Conventions
 from tutti._data.copy.rows import TYPED, Array, Column, Rows, arrow_type_of, first_true, quoted
+from tutti._runtime.run_warnings import warn
 
 # Text that a spreadsheet program would evaluate when it opens a CSV file. A signed number or a phone number is harmless.
 FORMULA = r"'*(?:[=@]|[+-][\d .,()/-]*[^\d .,()/-])"
@@ -156,9 +157,12 @@ class CellReader:
     def _report_markers(self) -> None:
         """A marker for missing numbers can be a value elsewhere, as NA is the code of Namibia."""
         self._reports_markers = False
-        is_declared = bool(self.rows.declared_types and self.rows.declared_types[self.index])
-        print("warning: " * is_declared + f'from.null_values also applies to the text column "{self.rows.columns[self.index].name}"; '
-              "copy.null_values can give it its own list")
+        name = self.rows.columns[self.index].name
+        message = f'from.null_values also applies to the text column "{name}"; copy.null_values can give it its own list'
+        if self.rows.declared_types and self.rows.declared_types[self.index]:
+            warn("column_guessed", message)
+        else:
+            print(message)
 
     def _check_identifiers(self, array: Array, type_name: str) -> None:
         for text in identifiers(array).unique().to_pylist():
@@ -292,6 +296,9 @@ class CellReader:
             with contextlib.suppress(ValueError):
                 value = datetime.datetime.strptime(text, self.date_format)
                 return value.date(), value.timetz()
+            if found and date_text.has_date_shape(day) and self.date_format.endswith("%y"):  # Other deliveries may have the century.
+                with contextlib.suppress(ValueError):
+                    return datetime.datetime.strptime(day, self.date_format.replace("%y", "%Y")).date(), time
             if not re.match(r"\d{4}", day):
                 return None
         if re.fullmatch(r"\d{8}", day, re.ASCII):

@@ -10,6 +10,7 @@ import pyarrow.compute as pc
 
 from tutti._data.copy import date_text, number_text
 from tutti._data.copy.rows import FILE_ROWS, TYPED, Array, Batch, Rows
+from tutti._runtime.run_warnings import warn
 
 _Readings = Callable[[str], Mapping[str, object]]
 _IP_ADDRESS = r"^\s*\d{1,3}(?:\.[012]\d\d){3}\s*$"
@@ -88,7 +89,7 @@ class Conventions:
         decision, name = decisions.popitem()
         if index not in self._warned:
             self._warned.add(index)
-            print(f'warning: the column "{columns[index].name}" is read like "{name}"; to confirm that, set from.{option} to "{decision}"')
+            warn("column_guessed", f'the column "{columns[index].name}" is read like "{name}"; to confirm that, set from.{option} to "{decision}"')
         return decision
 
 

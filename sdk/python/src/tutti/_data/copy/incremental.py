@@ -33,6 +33,8 @@ from tutti._data.errors import DataError
 from tutti._data.sql import read_statements
 
 _DIGESTS_MAX = 100_000
+# A digest takes 20 bytes. Redshift's strings have 64 KB, and the statements of the others a megabyte.
+_DIGESTS_MAX_BY_KIND = {"redshift": 3_000, "trino": 40_000, "databricks": 40_000}
 _UNIT_SECONDS = {"s": 1, "min": 60, "m": 60, "h": 3600, "d": 86_400, "w": 604_800}
 
 
@@ -40,6 +42,8 @@ class Increment:
     def __init__(self, settings: Settings, cursor: Cursor, target: Location) -> None:
         self._settings = settings
         self._cursor = cursor
+        kind = connection.load(target.connection_variable).kind if target.table else ""
+        self._digests_max = _DIGESTS_MAX_BY_KIND.get(kind.partition("+")[0], _DIGESTS_MAX)
         self._name = cursor.name or _default_name(settings)
         positions, table_exists = _look_up(target, self._name, checks_renaming=settings.mode == "append" and not cursor.reset)
         self._stored = next((position for position in positions if position.cursor_name == self._name), None)
@@ -113,7 +117,7 @@ class Increment:
                 if highest is None or pc.greater(top, highest).as_py():
                     highest = top
                     seen.clear()
-                if len(seen) <= _DIGESTS_MAX and (ties := pc.equal(values, highest)).true_count:
+                if len(seen) <= self._digests_max and (ties := pc.equal(values, highest)).true_count:
                     seen.extend(_digests(batch.filter(ties), names, kept))
                 if lowest is not None:
                     is_new = _is_new(batch, values, lowest, copied, names, earlier["columns"])
@@ -135,10 +139,10 @@ class Increment:
         if self._settings.mode == "append" and highest == lowest and earlier["columns"] == kept:
             seen += copied.elements()  # Rows that the source no longer has.
         self.value = _text_of(highest)
-        if len(seen) > _DIGESTS_MAX and self._settings.mode == "append":
-            raise DataError(f"more than {_DIGESTS_MAX:,} rows have the cursor value {quoted(self.value)}, so the next load could not tell which "
-                            "are new. Use a finer column, or mode merge")
-        remembered = json.dumps({"columns": kept, "digests": seen[:_DIGESTS_MAX]})
+        if len(seen) > self._digests_max and self._settings.mode == "append":
+            raise DataError(f"more than {self._digests_max:,} rows have the cursor value {quoted(self.value)}, so the next load could not tell "
+                            "which are new. Use a finer column, or mode merge")
+        remembered = json.dumps({"columns": kept, "digests": seen[:self._digests_max]})
         return rows, Move(self._stored, Position(self._name, self._cursor.column, type_name, self.value, remembered))
 
     def _without_rows(self, rows: Rows) -> tuple[Rows, Move]:

@@ -11,6 +11,7 @@ from tutti._data.copy import date_text, number_text
 from tutti._data.copy.arrays import data_bytes
 from tutti._data.copy.cells import IDENTIFIER, BadCell, CellReader, identifiers
 from tutti._data.copy.rows import FILE_ROWS, TYPED, Array, Rows, quoted
+from tutti._runtime.run_warnings import warn
 
 # Among numbers or dates these are bad cells, which the user has to decide about. They do not turn the column into text.
 _PLACEHOLDER = re.compile(r"n/?a|n\.a\.|null|none|nil|-+|–|—|\?|\\n|#[a-z/0_]+[!?]|#n/a|#{3,}", re.IGNORECASE)
@@ -63,8 +64,8 @@ def infer_types(rows: Rows, readers: list[CellReader]) -> list[str]:
             break
     for reader, seen in zip(readers, kinds, strict=True):
         if seen == {"placeholder"}:
-            print(f'warning: the column "{rows.columns[reader.index].name}" is text, because it has only values such as n/a. If they mean NULL, '
-                  "list them in copy.null_values")
+            warn("column_guessed", f'the column "{rows.columns[reader.index].name}" is text, because it has only values such as n/a. If they mean '
+                                   "NULL, list them in copy.null_values; otherwise set the type text in copy.columns")
     types = [_type_of(seen) for seen in kinds]
     numbers = [reader for reader, name in zip(readers, types, strict=True) if name in ("float", "decimal") and spellings[reader].varies]
     spelled_twice = _numbers_spelled_twice(rows, numbers)
@@ -84,10 +85,13 @@ def _numbers_spelled_twice(rows: Rows, readers: list[CellReader]) -> list[CellRe
     for reader, seen in distinct.items():
         separator = ".," if len(rows.file_names) > 1 else reader.conventions.decimal_separator(reader.index) or "."
         fractions = seen.filter(pc.match_substring_regex(seen, rf"^-?\d+[{separator}]\d+$"))
+        if pc.starts_with(fractions, "-").true_count:  # No version or code is negative.
+            continue
         counts = pc.value_counts(pc.ascii_rtrim(fractions, "0"))
         if repeated := counts.field("values").filter(pc.greater(counts.field("counts"), 1))[:1].to_pylist():
             first, second = fractions.filter(pc.equal(pc.ascii_rtrim(fractions, "0"), repeated[0]))[:2].to_pylist()
-            print(f'column "{rows.columns[reader.index].name}" is text, because {quoted(first)} and {quoted(second)} would be the same number')
+            warn("column_guessed", f'the column "{rows.columns[reader.index].name}" is text, because {quoted(first)} and {quoted(second)} would be '
+                                   "the same number; set the type float or text in copy.columns")
             found.append(reader)
     return found
 

@@ -11,6 +11,7 @@ from tutti._data.copy.plan import Plan, PlannedColumn, Target
 from tutti._data.copy.rows import Batch, Column, Rows, find_name, listing
 from tutti._data.copy.settings import Settings
 from tutti._data.errors import DataError
+from tutti._runtime.run_warnings import warn
 
 
 def make(rows: Rows, target: Target, settings: Settings) -> Plan:
@@ -95,7 +96,8 @@ def _with_new_columns(rows: Rows, new: list[int], key: list[int], target: Target
     for index, column in zip(new, prepared.columns, strict=True):
         columns[index] = dataclasses.replace(column, is_untyped=column.is_untyped and target.marks_untyped and index not in key)
         if column.is_untyped and not columns[index].is_untyped and _keeps_types(settings):
-            print(f'warning: the column "{column.name}" is empty, so it is text in {target.name}, also for later loads; set its type in copy.columns')
+            warn("column_guessed", f'the column "{column.name}" is empty, so it is text in {target.name}, also for later loads; set its type in '
+                                   "copy.columns")
     if prepared.batches is unprepared.batches or len(new) == len(columns):
         return dataclasses.replace(prepared if len(new) == len(columns) else rows, columns=columns)
 

@@ -9,6 +9,7 @@ from tutti._data.copy import conversion
 from tutti._data.copy.conventions import Conventions
 from tutti._data.copy.plan import Plan, Target
 from tutti._data.copy.rows import CellError, Column, Rows
+from tutti._runtime.run_warnings import warn
 
 # In the order of preference. Text holds any bad cell, so it has to be declared.
 _WIDER = {"integer": ("float", "decimal", "text"), "decimal": ("decimal",), "date": ("timestamp", "text")}
@@ -20,9 +21,13 @@ def changes(rows: Rows, matched: list[Column], key: list[int], target: Target, c
     found = {}
     if untyped := [index for index, column in enumerate(matched) if column.is_untyped]:
         typed = target.prepare_new(conversion.convert(rows, conventions=conventions, only=untyped))
-        found = {index: new for index, new in zip(untyped, typed.columns, strict=True)
-                 if not new.is_untyped and target.can_retype(matched[index], new)}
-    narrow = [index for index, column in enumerate(matched) if widens and index not in key and _may_widen(column, rows.columns[index])]
+        for index, new in zip(untyped, typed.columns, strict=True):
+            if not new.is_untyped and target.can_retype(matched[index], new):
+                found[index] = new
+            elif new.type != "text":
+                warn("column_guessed", f'the column "{new.name}" stays text in {target.name}, although its new values have the type {new.type}; '
+                                       "alter it, or set the type text in copy.columns")
+    narrow = [index for index, column in enumerate(matched) if widens and index not in key and _may_widen(column, rows, index)]
     while narrow and (error := _first_error(conversion.convert(rows, matched, conventions=conventions, only=narrow))):
         index = next((index for index in narrow if rows.columns[index].name == error.column), None)
         if index is None:
@@ -36,18 +41,23 @@ def would_widen(plan: Plan, error: CellError) -> bool:
     """Whether `copy.evolve` is the remedy for a cell. It does not ask the target, whose transaction may have failed."""
     target = dataclasses.replace(plan.target, can_retype=lambda old, new: True)
     for index, (source, planned) in enumerate(zip(plan.source.columns, plan.columns, strict=False)):
-        if source.name == error.column and planned.action == "copy" and index not in plan.key and _may_widen(planned.column, source):
+        if source.name == error.column and planned.action == "copy" and index not in plan.key and _may_widen(planned.column, plan.source, index):
             with contextlib.suppress(CellError):
                 return bool(_widened(plan.source, index, planned.column, target, Conventions(plan.source), error))
     return False
 
 
-def _may_widen(column: Column, source: Column) -> bool:
-    """Only types that a load may have chosen. A smaller limit, as in SMALLINT or DECIMAL(12,2), is somebody's rule for the values."""
+def _may_widen(column: Column, rows: Rows, index: int) -> bool:
+    """Only types that a load may have chosen. A smaller limit, as in SMALLINT or DECIMAL(12,2), is somebody's rule for the values.
+
+    A decimal also follows other digits that the source or `copy.columns` declares."""
+    source = rows.columns[index]
     if column.type not in _WIDER or column.has_default or column.type == source.type != "decimal":
         return False
     if column.type == "decimal":
-        return (column.precision or 0) >= _DEFAULT_PRECISION
+        own = conversion.declared_column("", rows.declared_types[index]) if rows.declared_types[index] else source
+        has_other_digits = bool(own.precision and column.precision) and (own.precision, own.scale) != (column.precision, column.scale)
+        return has_other_digits or (column.precision or 0) >= _DEFAULT_PRECISION
     return column.integer_range in (None, (-2**63, 2**63 - 1))
 
 

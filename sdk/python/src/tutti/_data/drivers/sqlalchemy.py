@@ -155,6 +155,8 @@ class Driver(Database):
             return None
         if getattr(error, "connection_invalidated", False):
             return ConnectionLost(f"connection {self.connection.name} was lost: {_message_of(error)}")
+        if dialect.name == "redshift" and "Serializable isolation violation" in _message_of(error):  # It has no SQLSTATE of its own.
+            return DataError(_message_of(error), platform=True)
         state = getattr(getattr(error, "orig", None), "sqlstate", None)
         is_specific = isinstance(state, str) and state not in ("", "HY000")
         retryable = str(state).startswith(_RETRYABLE_STATES) if is_specific else isinstance(error, sqlalchemy.exc.OperationalError)

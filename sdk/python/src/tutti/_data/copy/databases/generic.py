@@ -24,6 +24,12 @@ _INTEGER_BITS = {"SMALLINT": 16, "MEDIUMINT": 24, "INTEGER": 32}
 _WITH_STANDARD_SIZES = frozenset({"postgresql", "mysql", "mariadb", "mssql", "awsathena", "presto", "db2", "teradatasql"})
 
 
+def portable_types() -> dict[str, Any]:
+    sql = drivers.require("sqlalchemy", "sqlalchemy")
+    return {"integer": sql.BigInteger(), "float": sql.Double(), "boolean": sql.Boolean(), "date": sql.Date(), "timestamp": sql.DateTime(),
+            "timestamptz": sql.DateTime(timezone=True), "time": sql.Time(), "binary": sql.LargeBinary()}
+
+
 class GenericTable(Table):
     def __init__(self, database: Database, name: str) -> None:
         super().__init__(database, name)
@@ -102,9 +108,7 @@ class GenericTable(Table):
         return with_decimal_digits(rows, 38, 37)
 
     def types(self) -> dict[str, Any]:
-        sql = self._sql
-        return {"integer": sql.BigInteger(), "float": sql.Double(), "boolean": sql.Boolean(), "date": sql.Date(), "timestamp": sql.DateTime(),
-                "timestamptz": sql.DateTime(timezone=True), "time": sql.Time(), "binary": sql.LargeBinary()}
+        return portable_types()
 
     def _table(self, columns: list[Column], key: list[int]) -> Any:
         sql, types = self._sql, self.types()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import json
@@ -13,7 +14,7 @@ import pyarrow.compute as pc
 from tutti._data.copy import intervals
 from tutti._data.copy.arrays import JsonNumber, data_bytes, joined, json_text, mapped
 from tutti._data.copy.cells import BadCell
-from tutti._data.copy.databases import postgresql_checks
+from tutti._data.copy.databases import postgresql_checks, postgresql_views
 from tutti._data.copy.databases.postgresql_types import NAME_BYTES_MAX, Catalog, Type, column_of, quoted_item
 from tutti._data.copy.databases.table import STAGING, Table
 from tutti._data.copy.plan import UNTYPED_COMMENT
@@ -100,6 +101,10 @@ class PostgresTable(Table):
             _check_name(schema)
             lock_name(self.database, f"{schema}.")
             super().create_schema()
+
+    def retype(self, old: Column, new: Column) -> None:
+        with contextlib.nullcontext() if old.type == new.type == "text" else postgresql_views.recreated(self.database, self.quoted_name, old.name):
+            super().retype(old, new)
 
     def ordered_value(self, column: Column, prefix: str) -> str:
         return super().ordered_value(column, prefix) + ('::text COLLATE "C"' if column.type == "text" else "")

@@ -16,6 +16,7 @@ from tutti._data.copy.rows import Batch, Column, Rows, quoted, records_of
 from tutti._data.copy.where import Condition
 from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
+from tutti._data.results import drain
 
 STAGING = "tutti_copy_staging"
 ROW_NUMBER = "tutti_copy_row"
@@ -34,7 +35,8 @@ class Table(abc.ABC):
 
     TYPES: ClassVar[dict[str, str]] = {}
     INSERT_OPTIONS = ""
-    RETYPES = False  # Whether `retype` works, and `columns` reports `is_untyped`.
+    RETYPES = False  # Whether `retype` works.
+    MARKS_UNTYPED = True  # Whether `columns` then reports `is_untyped`.
     COMPARES_NEWEST = False  # Whether `write` applies `newest`.
     IS_STAGED = False  # Whether a load changes the table at once, also without a transaction.
     DROP_STAGING = f"DROP TABLE {STAGING}"
@@ -54,8 +56,8 @@ class Table(abc.ABC):
         """Inserts the rows into this table or into the staging table."""
 
     def describe(self, columns: list[Column] | None) -> Target:
-        return Target(f"the table {self.name}", columns, new_schema=self.missing_schema() if columns is None else "", marks_untyped=self.RETYPES,
-                      prepare_new=self.prepare_new, can_retype=self.can_retype, compares_newest=self.COMPARES_NEWEST)
+        return Target(f"the table {self.name}", columns, new_schema=self.missing_schema() if columns is None else "", prepare_new=self.prepare_new,
+                      marks_untyped=self.RETYPES and self.MARKS_UNTYPED, can_retype=self.can_retype, compares_newest=self.COMPARES_NEWEST)
 
     def missing_schema(self) -> str:
         """The schema in the table's name, if it does not exist and can be created."""
@@ -63,7 +65,7 @@ class Table(abc.ABC):
 
     def create_schema(self) -> None:
         if schema := self.missing_schema():
-            self.database.execute(f"CREATE SCHEMA IF NOT EXISTS {self.database.quote_name(schema)}")
+            drain(self.database.execute(f"CREATE SCHEMA IF NOT EXISTS {self.database.quote_name(schema)}"))
             print(f"created the schema {schema}")
 
     def can_retype(self, old: Column, new: Column) -> bool:
@@ -88,7 +90,7 @@ class Table(abc.ABC):
 
     def mark(self, column: Column) -> None:
         """Records whether the column is untyped, unless its definition does."""
-        comment = self.database.literal(UNTYPED_COMMENT) if column.is_untyped else "NULL"
+        comment = f"'{UNTYPED_COMMENT}'" if column.is_untyped else "NULL"
         self.database.execute(f"COMMENT ON COLUMN {self.quoted_name}.{self.database.quote_identifier(column.name)} IS {comment}")
 
     def type_name(self, column: Column) -> str:

@@ -20,7 +20,11 @@ from tutti._data.report import Report
 
 
 def write(rows: Rows, location: Location, settings: Settings, tally: Tally, move: Move | None = None) -> None:
-    with drivers.connect(connection.load(location.connection_variable)) as database:
+    link = connection.load(location.connection_variable)
+    # No type of Copy needs a newer format. Those of a later step may, so a load of edition 1 keeps DuckDB's default.
+    if link.kind == "duckdb" and settings.evolve and not os.path.exists(database_file.path_of(link)):
+        link = dataclasses.replace(link, options={"storage_compatibility_version": "v1.0.0"} | link.options)
+    with drivers.connect(link) as database:
 
         def work() -> Report:
             table = open_table(database, location.table)

@@ -18,12 +18,12 @@ _STANDARD_NAMES = {"INTEGER": "INT64", "FLOAT": "FLOAT64", "BOOLEAN": "BOOL"}
 class BigqueryTable(StagedTable):
     database: Driver
 
-    TYPES: ClassVar = {"text": "STRING", "integer": "INT64", "float": "FLOAT64", "boolean": "BOOL", "date": "DATE", "timestamp": "DATETIME",
-                       "timestamptz": "TIMESTAMP", "time": "TIME", "binary": "BYTES"}
+    TYPES: ClassVar = {"timestamptz": "TIMESTAMP"}
     SYNONYMS: ClassVar = {"int64": "bigint", "integer": "bigint", "float64": "double", "float": "double", "numeric": "decimal(38,9)",
                           "bignumeric": "decimal(76,38)", "datetime": "timestamp", "timestamp": "timestamptz", "bytes": "binary"}
     PARSERS: ClassVar = {"binary": "FROM_HEX({})", "json": "PARSE_JSON({})"}
     HAS_GENERIC_LOADER = True
+    RETYPES, MARKS_UNTYPED = True, False
 
     def _dataset_id(self) -> str:
         dialect = self.database.native.dialect
@@ -54,6 +54,12 @@ class BigqueryTable(StagedTable):
             return super().type_name(column)
         scale = column.scale or 0
         return "NUMERIC" if scale <= 9 and (column.precision or 0) - scale <= 29 else "BIGNUMERIC"
+
+    def can_retype(self, old: Column, new: Column) -> bool:
+        return new.type in ("float", "decimal") and super().can_retype(old, new)
+
+    def retype(self, old: Column, new: Column) -> None:
+        self.database.all_rows(f"ALTER TABLE {self.quoted_name} ALTER COLUMN {self.column_list([old])} SET DATA TYPE {self.type_name(new)}")
 
     def parsed(self, column: Column, value: str) -> str:
         """A cast takes no digits."""

@@ -27,15 +27,17 @@ _SYNONYMS = {"int8": "tinyint", "int16": "smallint", "int32": "int", "int64": "b
              "uint256": "decimal(76,0)", "float32": "real", "float64": "double", "date32": "date", "datetime": "timestamp(0)",
              "datetime64": "timestamp", "time": "time(0)", "time64": "time"}
 _SETTINGS = {"precise_float_parsing": 1, "insert_allow_materialized_columns": 1, "async_insert": 0, "insert_deduplicate": 0,
-             "select_sequential_consistency": 1, "do_not_merge_across_partitions_select_final": 1, "max_partitions_per_insert_block": 0}
+             "select_sequential_consistency": 1, "do_not_merge_across_partitions_select_final": 1, "max_partitions_per_insert_block": 0,
+             "output_format_json_quote_64bit_integers": 0}
 
 
 class ClickhouseTable(StagedTable):
     database: Driver
 
     TYPES: ClassVar = {"text": "String", "integer": "Int64", "float": "Float64", "boolean": "Bool", "date": "Date32", "timestamp": "DateTime64(6)",
-                       "timestamptz": "DateTime64(6, 'UTC')"}
+                       "timestamptz": "DateTime64(6, 'UTC')", "time": "String", "binary": "String", "json": "String"}
     SYNONYMS: ClassVar = _SYNONYMS
+    FROM_JSON, TO_JSON = "JSONExtract(assumeNotNull({}), '{escaped_type}')", "toJSONString({})"
     RETYPES = True
 
     @classmethod
@@ -117,8 +119,8 @@ class ClickhouseTable(StagedTable):
 
     def parsed(self, column: Column, value: str) -> str:
         """A cast to a nullable type would turn invalid text into NULL."""
-        if native_types.is_string(column):
-            return value
+        if native_types.is_string(column) or native_types.is_nested(column):
+            return super().parsed(column, value)
         if column.type == "timestamptz":
             value = f"toDateTime64({value}, {column.fraction_digits}, 'UTC')"
         if column.type in ("text", "json"):

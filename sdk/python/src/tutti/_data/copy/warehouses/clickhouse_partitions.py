@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from tutti._data.copy.warehouses.staged import Change, staged_name
 from tutti._data.errors import DataError
+from tutti._runtime.run_warnings import warn
 
 if TYPE_CHECKING:
     from tutti._data.copy.warehouses.clickhouse import ClickhouseTable
@@ -49,7 +50,7 @@ def publish(table: ClickhouseTable, change: Change) -> None:
 def _insert(table: ClickhouseTable, change: Change, reason: str) -> None:
     if change.replaces or change.key:
         raise DataError(f"the table {table.name} {reason}, so a load cannot replace its rows; use mode append, or a MergeTree table without views")
-    print(f"warning: the table {table.name} {reason}, so an interruption from here on can leave only a part of the new rows")
+    warn("load_not_atomic", f"the table {table.name} {reason}, so an interruption from here on can leave only a part of the new rows")
     with table.database.publishing():
         table.database.command(table.insert_statement(change))
 

@@ -12,8 +12,7 @@ from tutti._data.results import Row
 
 
 class DatabricksTable(StagedTable):
-    TYPES: ClassVar = {"text": "STRING", "integer": "BIGINT", "float": "DOUBLE", "boolean": "BOOLEAN", "date": "DATE", "timestamp": "TIMESTAMP_NTZ",
-                       "timestamptz": "TIMESTAMP", "binary": "BINARY"}
+    TYPES: ClassVar = {"timestamptz": "TIMESTAMP"}
     SYNONYMS: ClassVar = {"float": "real", "timestamp": "timestamptz", "variant": "json"}
     PARSERS: ClassVar = {"binary": "unhex({})", "json": "parse_json({})"}
     # These allow any name for a column, and adding a TIMESTAMP_NTZ later.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import Any
+from typing import Any, ClassVar
 
 import pyarrow.compute as pc
 
@@ -20,6 +20,8 @@ _SCALES_QUERY = "SELECT name, scale FROM sys.columns WHERE object_id = OBJECT_ID
 
 
 class MssqlTable(GenericTable):
+    TYPES: ClassVar = {"timestamp": "DATETIME2"}
+
     def columns(self) -> list[Column] | None:
         """The dialect does not report the precision of times."""
         if (columns := super().columns()) is None:

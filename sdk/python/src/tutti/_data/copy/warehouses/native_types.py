@@ -1,4 +1,4 @@
-"""Reads the name of a warehouse's type. SQLAlchemy's reflection drops limits: Trino's TINYINT becomes SMALLINT, for example."""
+"""Writes and reads the name of a warehouse's type. SQLAlchemy's reflection drops limits: Trino's TINYINT becomes SMALLINT, for example."""
 
 from __future__ import annotations
 
@@ -6,8 +6,11 @@ import dataclasses
 import re
 from collections.abc import Mapping
 
+from tutti._data.copy.databases.generic import portable_types
 from tutti._data.copy.databases.table import integer_range
 from tutti._data.copy.rows import Column
+from tutti._data.drivers.base import Database
+from tutti._data.drivers.sqlalchemy import sqlalchemy
 
 _INTEGER_BITS = {"tinyint": 8, "smallint": 16, "int": 32, "integer": 32, "bigint": 64}
 _FLOAT_BITS = {"real": 32, "double": 64, "double precision": 64}
@@ -15,6 +18,13 @@ _CLOCKS = {"timestamp": "timestamp", "timestamp_ntz": "timestamp", "timestamp wi
            "time": "time"}
 _PLAIN = {"boolean": "boolean", "bool": "boolean", "date": "date", "binary": "binary", "varbinary": "binary", "json": "json"}
 _STRINGS = frozenset({"varchar", "character varying", "char", "character", "string", "text"})
+
+
+def name_of(column: Column, database: Database, exceptions: Mapping[str, str]) -> str:
+    """`exceptions` has the types for which the dialect's choice would lose values."""
+    if column.type == "decimal":
+        return f"DECIMAL({column.precision}, {column.scale})"
+    return exceptions.get(column.type) or str(portable_types().get(column.type, sqlalchemy.String()).compile(database.native.dialect))
 
 
 def base_name(native: str) -> str:

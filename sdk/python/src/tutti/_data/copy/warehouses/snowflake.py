@@ -14,8 +14,6 @@ from tutti._data.drivers.base import Database
 
 
 class SnowflakeTable(StagedTable):
-    TYPES: ClassVar = {"text": "VARCHAR", "integer": "BIGINT", "float": "DOUBLE", "boolean": "BOOLEAN", "date": "DATE",
-                       "timestamp": "TIMESTAMP_NTZ", "timestamptz": "TIMESTAMP_TZ", "time": "TIME", "binary": "BINARY"}
     SYNONYMS: ClassVar = {"float": "double", "real": "double", "timestamp_tz": "timestamptz", "timestamp_ltz": "timestamptz", "variant": "json",
                           "object": "json", "array": "json"}
     PARSERS: ClassVar = {"binary": "TO_BINARY({}, 'HEX')", "json": "PARSE_JSON({})"}

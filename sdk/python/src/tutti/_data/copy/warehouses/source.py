@@ -12,13 +12,12 @@ from tutti._data.copy.databases import cell_source
 from tutti._data.copy.databases.query import Query
 from tutti._data.copy.databases.tables import table_class
 from tutti._data.copy.rows import Column, Rows
+from tutti._data.copy.warehouses import native_types
 from tutti._data.copy.warehouses.staged import StagedTable
 from tutti._data.drivers.base import Database
 from tutti._data.drivers.warehouses import clickhouse
 from tutti._data.drivers.warehouses.base import Warehouse
 from tutti._data.errors import DataError
-
-_MSSQL_TYPES = {"date": "DATE", "timestamp": "DATETIME2", "timestamptz": "DATETIMEOFFSET"}
 
 
 def read(database: Database, query: Query, rows: Rows, limit: int | None) -> Rows:
@@ -67,9 +66,9 @@ def _floor_condition(database: Database, query: Query, declared: list[Column]) -
     column = declared[floor.index_in(declared)]
     if {column.type, floor.type} <= {"integer", "decimal"} and (whole := re.match(r"-?\d{1,18}(?=\.|$)", floor.value)):
         value = str(int(whole[0]) - floor.value.startswith("-"))
-    elif column.type == floor.type in _MSSQL_TYPES and (seconds := re.match(r"[\d-]{10}( [\d:]{8})?", floor.value)):
+    elif column.type == floor.type in ("date", "timestamp", "timestamptz") and (seconds := re.match(r"[\d-]{10}( [\d:]{8})?", floor.value)):
         offset = "+00:00" if column.type == "timestamptz" and database.backend != "clickhousedb" else ""
-        value = f"CAST('{seconds[0]}{offset}' AS {(table_class(database).TYPES or _MSSQL_TYPES)[column.type]})"
+        value = f"CAST('{seconds[0]}{offset}' AS {native_types.name_of(column, database, table_class(database).TYPES)})"
     else:
         return ""
     dialect = database.native.dialect

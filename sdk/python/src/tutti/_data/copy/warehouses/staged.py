@@ -7,6 +7,8 @@ from __future__ import annotations
 import abc
 import contextlib
 import dataclasses
+import decimal
+import json
 import os
 import re
 import time
@@ -16,16 +18,18 @@ from typing import Any, ClassVar
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tutti._data import stop
 from tutti._data.copy.arrays import data_bytes, to_text
 from tutti._data.copy.conversion import with_decimal_digits
 from tutti._data.copy.databases.generic import GenericTable
 from tutti._data.copy.databases.table import Table, outside_error
 from tutti._data.copy.plan import UNTYPED_COMMENT
-from tutti._data.copy.rows import Array, Batch, Column, Rows, arrow_type_of, cast, spool, text
+from tutti._data.copy.rows import Array, Batch, Column, Rows, arrow_type_of, cast, quoted, spool, text
 from tutti._data.copy.warehouses import native_types
 from tutti._data.copy.where import Condition
 from tutti._data.drivers.warehouses.base import Warehouse
 from tutti._data.errors import DataError
+from tutti._runtime.run_warnings import warn
 
 _ABANDONED_SECONDS = 7 * 86_400
 
@@ -58,6 +62,7 @@ class StagedTable(Table):
 
     SYNONYMS: ClassVar[dict[str, str]] = {}  # For `native_types.column_of`.
     PARSERS: ClassVar[dict[str, str]] = {}  # For the types that no cast reads from text.
+    FROM_JSON = TO_JSON = ""  # Expressions for arrays, maps and structs.
     TABLE_OPTIONS = ""
     HAS_GENERIC_LOADER = False  # Whether that can stand in if no staging table can be created.
     IS_STAGED = COMPARES_NEWEST = True
@@ -86,16 +91,11 @@ class StagedTable(Table):
     def missing_schema(self) -> str:
         return self.schema if self.schema and not self.has_schema() else ""
 
-    def create_schema(self) -> None:
-        if schema := self.missing_schema():
-            self.database.all_rows(f"CREATE SCHEMA IF NOT EXISTS {self.database.quote_name(schema)}")
-            print(f"created the schema {schema}")
-
     def prepare_new(self, rows: Rows) -> Rows:
         return with_decimal_digits(rows, 38, 37)
 
     def type_name(self, column: Column) -> str:
-        return f"DECIMAL({column.precision}, {column.scale})" if column.type == "decimal" else self.TYPES.get(column.type, self.TYPES["text"])
+        return native_types.name_of(column, self.database, self.TYPES)
 
     def definition(self, column: Column, *, is_key: bool = False) -> str:
         comment = f" COMMENT '{UNTYPED_COMMENT}'" if column.is_untyped else ""
@@ -136,6 +136,7 @@ class StagedTable(Table):
                 return
             self.load(texts, staging)
             self._check_staged(rows, change, staging, count)
+            self._check_nested(rows, staging)
             values = ", ".join(f"{self.parsed(column, f'r.{staged_name(index)}')} AS {staged_name(index)}"
                                for index, column in enumerate(rows.columns))
             change = dataclasses.replace(change, columns=rows.columns, source=f"SELECT {values} FROM {staging} AS r")
@@ -155,7 +156,7 @@ class StagedTable(Table):
         self.database.at_commit.append(lambda: self.write_one_by_one(change, f"no staging table can be created beside {self.name}: {error}"))
 
     def write_one_by_one(self, change: Change, reason: str) -> None:
-        print(f"warning: the rows are written one by one, because {reason}")
+        warn("load_not_atomic", f"the rows are written one by one, because {reason}")
         with self.database.publishing(atomic=False):
             GenericTable(self.database, self.name).write(change.rows, replaces=change.replaces, key=change.key, where=None)
 
@@ -168,7 +169,7 @@ class StagedTable(Table):
 
     def staged_text(self, rows: Rows, batch: Batch, index: int) -> Array:
         column, cells = rows.columns[index], text(rows, batch, index)
-        if native_types.is_nested(column):
+        if native_types.is_nested(column) and not self.FROM_JSON:
             rows.reject(batch, index, pc.is_valid(cells), f"cannot be loaded into the type {column.native_type}; load it into a text column, and "
                         "convert that in a sql step")
         if column.type in ("text", "json"):
@@ -188,7 +189,7 @@ class StagedTable(Table):
     def parsed(self, column: Column, value: str) -> str:
         """An expression for the typed value of staged text."""
         if native_types.is_nested(column):
-            return "NULL"
+            return self.FROM_JSON.format(value, type=column.native_type, escaped_type=column.native_type.replace("'", "''")) or "NULL"
         if native_types.is_string(column):
             return value
         return self.PARSERS[column.type].format(value) if column.type in self.PARSERS else f"CAST({value} AS {column.native_type})"
@@ -222,6 +223,20 @@ class StagedTable(Table):
             for first, second in database.all_rows(f"SELECT min(tutti_row), max(tutti_row) FROM {typed} GROUP BY {keys} HAVING count(*) > 1 "
                                                    "ORDER BY 1 LIMIT 1"):
                 raise self.same_key_error(rows.select(change.key), first, second)
+
+    def _check_nested(self, rows: Rows, staging: str) -> None:
+        """A warehouse rounds, drops or replaces the parts that do not fit, so each value has to come back unchanged."""
+        for index, column in enumerate(rows.columns):
+            if not self.TO_JSON or not native_types.is_nested(column):
+                continue
+            name = staged_name(index)
+            result = self.TO_JSON.format(self.parsed(column, name))
+            query = f"SELECT {staged_name(len(rows.columns))}, {name}, {result} FROM {staging} WHERE {name} <> {result}"
+            for number, sent, stored in self.database.stream(query, ()):
+                stop.check()
+                if not _is_same_json(sent, stored):
+                    raise rows.cell_error(int(number), column.name, f"{quoted(sent)} would become {quoted(stored)} in the type {column.native_type}; "
+                                          "load it into a text column, and convert that in a sql step")
 
     # -- the change of the target ----
 
@@ -263,3 +278,10 @@ class StagedTable(Table):
         update = f"WHEN MATCHED AND {self.is_newer(change)} THEN UPDATE SET {assignments} " if assignments else ""
         return (f"MERGE INTO {self.quoted_name} AS tutti_old USING ({change.source}) AS tutti_new ON {self.same_key(change)} "
                 f"{update}WHEN NOT MATCHED THEN {self.insert_clause(change)}")
+
+
+def _is_same_json(first: str, second: str) -> bool:
+    try:
+        return bool(json.loads(first, parse_float=decimal.Decimal) == json.loads(second, parse_float=decimal.Decimal))
+    except ValueError:
+        return False

@@ -10,12 +10,13 @@ from tutti._data.copy.rows import Column, Rows
 from tutti._data.copy.warehouses import uploads
 from tutti._data.copy.warehouses.staged import Change, StagedTable, staged_name
 from tutti._data.errors import DataError
+from tutti._runtime.run_warnings import warn
 
 
 class TrinoTable(StagedTable):
-    TYPES: ClassVar = {"text": "VARCHAR", "integer": "BIGINT", "float": "DOUBLE", "boolean": "BOOLEAN", "date": "DATE", "timestamp": "TIMESTAMP(6)",
-                       "timestamptz": "TIMESTAMP(6) WITH TIME ZONE", "time": "TIME(6)", "binary": "VARBINARY"}
+    TYPES: ClassVar = {"timestamp": "TIMESTAMP(6)", "timestamptz": "TIMESTAMP(6) WITH TIME ZONE", "time": "TIME(6)"}
     PARSERS: ClassVar = {"binary": "from_hex({})", "json": "json_parse({})"}
+    FROM_JSON, TO_JSON = "CAST(json_parse({}) AS {type})", "json_format(CAST({} AS JSON))"
     HAS_GENERIC_LOADER = True
 
     _connector = ""
@@ -101,7 +102,7 @@ class TrinoTable(StagedTable):
         if has_rows:
             counts = ", ".join(f"count({staged_name(index)})" for index in range(len(change.columns)))
             database.all_rows(f"SELECT {counts} FROM ({change.source})")  # A cast that fails must do so before the DELETE.
-            print(f"warning: the catalog of {self.name} has no MERGE, so an interruption from here on can leave the table without its rows")
+            warn("load_not_atomic", f"the catalog of {self.name} has no MERGE, so an interruption can leave the table without its rows")
             with database.publishing():
                 self.delete(change.where)
         with database.publishing(atomic=not has_rows):

@@ -25,6 +25,9 @@ class Warehouse(sqlalchemy.Driver):
         """Some statements run only for as long as their result is read."""
         return list(self.execute(text, values).rows)
 
+    def stream(self, text: str, values: Sequence[Any]) -> Iterator[Row]:
+        return iter(self.execute(text, values).rows)
+
     def result_types(self, text: str, values: Sequence[Any]) -> list[tuple[str, str]]:
         """The names and the native types of the columns of a query without rows."""
         result = self.execute(text, values)

@@ -40,6 +40,9 @@ class Driver(Warehouse):
         return any(getattr(cause, "code", None) == _INVALID for cause in error.args)
 
     def translate(self, error: Exception) -> DataError | None:
+        cause = getattr(error, "orig", error)
+        if self.is_rejection(cause) and "due to concurrent update" in str(cause):  # Only the message tells it from an invalid query.
+            return DataError(f"another writer has changed the table: {cause}", platform=True)
         if isinstance(error, require("google.auth.exceptions", "bigquery").GoogleAuthError):
             return self.connection.error(str(error), retryable=True)
         if isinstance(error, require("google.api_core.exceptions", "bigquery").GoogleAPIError):
