@@ -85,7 +85,7 @@ class Driver(Database):
     def translate(self, error: Exception) -> DataError | None:
         if isinstance(error, duckdb.InvalidInputException) and "storage versions prior to" in str(error):  # It has no class of its own.
             return DataError(f"{error}. To upgrade the file, which older readers then cannot open, run this in an in-memory database: "
-                             f"ATTACH '{self._path}' AS old (STORAGE_VERSION 'latest')")
+                             f"ATTACH '{self._path}' AS old (STORAGE_VERSION 'latest'); CREATE SCHEMA old.tutti_new; DROP SCHEMA old.tutti_new")
         return DataError(str(error).strip(), retryable=isinstance(error, _RETRYABLE_ERRORS)) if isinstance(error, duckdb.Error) else None
 
     def describe(self) -> str:
