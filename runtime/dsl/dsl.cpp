@@ -268,7 +268,7 @@ model::workflow_create_request read_document(node& document, reading& in) {
     const auto respelled = with_usual_spellings(*root, in);
     request = workflow_reader{respelled ? *respelled : *root, in}.read(document);
   }
-  apply_edition(in.defaults, request.workflow.steps);
+  apply_edition(in.defaults, request.workflow);
   if (in.strict)
     model::step_types::mark_strict_code(request.workflow.steps);
   return request;

@@ -2,6 +2,7 @@
 
 #include "runtime/dsl/scalar.hpp"
 #include "runtime/model/definition.hpp"
+#include "runtime/model/signals/table_names.hpp"
 #include "runtime/model/step_types/copy/copy.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 
@@ -26,6 +27,44 @@ void default_to_true(model::param& map, const std::string& setting) {
   map.literal = std::move(completed.literal);
 }
 
+template <class Signal>
+void use_canonical_names(std::optional<std::vector<Signal>>& signals) {
+  if (signals)
+    for (auto& signal : *signals)
+      signal.name = model::canonical_signal_name(signal.name);
+}
+
+/// Two spellings of one table stay as they are, so that neither input is dropped.
+void use_canonical_names(ordered_map<model::signal_trigger_entry>& inputs) {
+  ordered_map<model::signal_trigger_entry> renamed;
+  for (const auto& [name, input] : inputs)
+    renamed.set(model::canonical_signal_name(name), input);
+  if (renamed.size() == inputs.size())
+    inputs = std::move(renamed);
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
+void apply_edition_to_steps(const edition& defaults, std::vector<model::step>& steps) {
+  for (auto& step : steps) {
+    if (step.steps)
+      apply_edition_to_steps(defaults, *step.steps);
+    if (defaults.checks_templates && step.sub_type && model::step_types::runs_job(step.type))
+      step.strict_template = true;
+    if (defaults.copies_bundle && to_string(step.type) == "Python" && step.params
+        && step.params->contains("bundle"))
+      if (auto* python = step.params->find("python"))
+        default_to_true(*python, "copy_bundle");
+    if (defaults.manages_tables) {
+      use_canonical_names(step.signal_dependencies);
+      use_canonical_names(step.signal_outputs);
+    }
+    // The default would override the setting of a template.
+    if (defaults.manages_tables && !step.sub_type && step.params
+        && model::step_types::copy::loads_table(step))
+      default_to_true(*step.params->find("copy"), "evolve");
+  }
+}
+
 } // namespace
 
 std::optional<edition> read_edition(const entry& item, const path& where, report& out) {
@@ -46,22 +85,12 @@ std::optional<edition> declared_edition(std::string_view yaml) {
   return number != nullptr ? read_edition(*number, path{""}, ignored) : std::nullopt;
 }
 
-// NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
-void apply_edition(const edition& defaults, std::vector<model::step>& steps) {
-  for (auto& step : steps) {
-    if (step.steps)
-      apply_edition(defaults, *step.steps);
-    if (defaults.checks_templates && step.sub_type && model::step_types::runs_job(step.type))
-      step.strict_template = true;
-    if (defaults.copies_bundle && to_string(step.type) == "Python" && step.params
-        && step.params->contains("bundle"))
-      if (auto* python = step.params->find("python"))
-        default_to_true(*python, "copy_bundle");
-    // The default would override the setting of a template.
-    if (defaults.evolves_tables && !step.sub_type && step.params
-        && model::step_types::copy::loads_table(step))
-      default_to_true(*step.params->find("copy"), "evolve");
-  }
+void apply_edition(const edition& defaults, model::workflow& definition) {
+  apply_edition_to_steps(defaults, definition.steps);
+  if (defaults.manages_tables && definition.signal_triggers)
+    for (auto& trigger : *definition.signal_triggers)
+      if (trigger.definitions)
+        use_canonical_names(*trigger.definitions);
 }
 
 } // namespace tutti::dsl

@@ -6,7 +6,7 @@
 #include <array>
 
 namespace tutti::model {
-struct step;
+struct workflow;
 } // namespace tutti::model
 
 namespace tutti::dsl {
@@ -29,8 +29,9 @@ struct edition {
   bool pins_runs = false;
   /// A deployment that breaks a dependent needs `allow_breaking`.
   bool protects_dependents = false;
-  /// A Copy step adds and widens the columns of its table.
-  bool evolves_tables = false;
+  /// A Copy step adds and widens the columns of its table, and the signals of tables get their
+  /// canonical names.
+  bool manages_tables = false;
   /// The last scope whose warnings fail a strict validation.
   warning_scope strict_warnings = warning_scope::strict_format;
 };
@@ -43,7 +44,7 @@ inline constexpr std::array editions{edition{},
                                              .has_personal_trials = true,
                                              .pins_runs = true,
                                              .protects_dependents = true,
-                                             .evolves_tables = true,
+                                             .manages_tables = true,
                                              .strict_warnings = warning_scope::edition_2}};
 
 /// Reports a value that is not the number of an edition.
@@ -53,6 +54,6 @@ std::optional<edition> read_edition(const entry& item, const path& where, report
 std::optional<edition> declared_edition(std::string_view yaml);
 
 /// Adds the settings that the edition implies, unless a step has them.
-void apply_edition(const edition& defaults, std::vector<model::step>& steps);
+void apply_edition(const edition& defaults, model::workflow& definition);
 
 } // namespace tutti::dsl

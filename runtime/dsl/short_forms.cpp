@@ -11,7 +11,6 @@
 #include "runtime/model/durations.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
-#include "runtime/model/signals/table_names.hpp"
 #include "runtime/model/signals/window_reader.hpp"
 #include "runtime/model/time_trigger_date.hpp"
 
@@ -327,7 +326,7 @@ json::value signal_list(const node& x, const path& where, const form_context& ct
           params[key->name] = waits ? signal_condition(*key, item, here, ctx)
                                     : signal_param(*key, item, here, ctx, false);
       }
-      json::object made{{"name", model::canonical_signal_name(signal.key.text)}};
+      json::object made{{"name", signal.key.text}};
       const auto has_conditions = waits && !params.empty();
       if (!params.empty())
         made[params_field] = std::move(params);

@@ -31,6 +31,7 @@ class Copier:
     def __init__(self, directory, monkeypatch):
         self.directory = directory
         self.external_ids = []
+        self.defaults = {}
         self._monkeypatch = monkeypatch
         monkeypatch.setattr("tutti._runtime.run_warnings._pending", {})
         monkeypatch.chdir(directory)
@@ -43,6 +44,7 @@ class Copier:
         return {"path": name, **options}
 
     def _prepare(self, source, target, earlier, entries):
+        entries.update(self.defaults | entries)
         for side, location in (("from", source), ("to", target)):
             if location and "connection" in location:
                 (self.directory / f".{side}").write_text(json.dumps(location["connection"]))

@@ -131,7 +131,8 @@ class SheetsMock:
         elif name == "setBasicFilter":
             self.tabs[details["filter"]["range"].get("sheetId", 0)]["filter"] = details["filter"]
         elif name == "copyPaste":
-            if "filter" in self.tabs[details["destination"]["sheetId"]]:
+            filtered = self.tabs[details["destination"]["sheetId"]].get("filter")
+            if filtered and details["destination"]["startRowIndex"] < filtered["range"]["endRowIndex"]:
                 raise Rejected("not supported on a range with a filtered out row")
             source, target = (self.tabs[details[side]["sheetId"]]["cells"] for side in ("source", "destination"))
             for origin, place in zip(self._places(details["source"]), self._places(details["destination"]), strict=True):

@@ -90,7 +90,7 @@ def test_a_series_of_changing_files_equals_the_model_and_each_load_its_plan(copy
 
 def test_an_empty_column_gets_the_type_of_its_first_values_unless_it_is_declared_or_in_use(copy, database, table):
     target = database.place(table)
-    copy(copy.file("id,refund,zip,note\n1,,,\n"), target, mode="append", columns={"zip": "text"})
+    copy(copy.file("id,refund,zip,note\n1,,,\n"), target, mode="append", evolve=True, columns={"zip": "text"})
     database.run(f"update {table} set note = '007'")
     copy(copy.file("id,refund,zip,note\n2,9.5,10115,1\n3,1200.5,80331,2\n"), target, mode="append")
     assert types_of(database, table) == {"id": "integer", "refund": "float", "zip": "text", "note": "text"}
@@ -234,3 +234,9 @@ def test_markers_and_conventions_of_the_source_spare_other_columns(copy):
 ])
 def test_a_setting_that_cannot_apply_is_rejected(copy, sqlite, settings, message):
     assert message in copy.error(copy.file("id,n,name\n1,1,a\n2,,b\n"), sqlite.place("t"), mode="merge", key=["id"], **settings)
+
+
+def test_without_evolve_an_empty_column_stays_text(copy, sqlite):
+    for code in ("", "12", "A7"):
+        copy(copy.file(f"id,code\n1,{code}\n"), sqlite.place("t"), mode="append")
+    assert types_of(sqlite, "t")["code"] == "text"

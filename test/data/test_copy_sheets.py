@@ -41,6 +41,9 @@ def test_a_filter_stays_and_covers_the_new_rows(copy, google):
     copy(copy.file("id,name\n9,new\n1,a\n"), google.sheet, mode="merge", key=["id"])
     assert google.values("Ana's")[1:] == [[9, "new", None], [1, "a", None]]
     assert google.tabs[0]["filter"] == {"range": {"endRowIndex": 3}, **hidden}
+    google.tabs[0]["filter"]["sortSpecs"] = [{"sortOrder": "ASCENDING"}]
+    copy(copy.file("id,name\n2,b\n"), google.sheet, mode="append")
+    assert "sortSpecs" in google.tabs[0]["filter"]
 
 
 def test_limits_are_checked_before_anything_is_sent(copy, google):

@@ -69,7 +69,7 @@ def test_a_missing_schema_is_created(copy, database, table):
 
 def test_an_empty_column_gets_its_type_later(copy, database, table):
     for content in ("id,n,note\n1,,\n", "id,n,note\n2,9.5,a\n3,1200.5,b\n"):
-        copy(copy.file(content), database.place(table), mode="append")
+        copy(copy.file(content), database.place(table), mode="append", evolve=True)
     assert database.run(f"select max(n), max(note), count(*) from {table}") == "1200.5|b|3"
 
 

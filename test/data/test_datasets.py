@@ -113,7 +113,7 @@ def test_the_inputs_of_a_table_are_where_its_rows_came_from(seed):
     ("databricks://token@h:443?catalog=shop&schema=raw", "orders", "databricks://h shop.raw.orders dwh/raw.orders"),
     ("mssql+pyodbc://ana@h/Shop", "shop..[Orders]", "mssql://h:1433 shop.dbo.orders dwh/dbo.orders"),
     ("clickhousedb://h:8123/shop", "Orders", "clickhouse://h shop.Orders dwh/Orders"),
-    ("mariadb://ana@h/shop", "other.orders", "mysql://h:3306 other.orders dwh/other.orders"),
+    ("mariadb://ana@h/shop", "other.orders", "mariadb://h:3306 other.orders dwh/other.orders"),
 ])
 def test_the_name_of_a_table(url, written, expected):
     kind = url.partition(":")[0]

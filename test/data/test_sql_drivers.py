@@ -348,6 +348,7 @@ def test_a_check_does_not_pass_on_numbers_that_were_compared_as_text(step, capsy
         assert "compared its numbers as text" in str(step.failure(f"select count(*) as n, {column} {rows}", expect={"max": 1000}))
     assert step(f"select count(*) as n, refund, max(day) as latest {rows} group by refund", expect={"max": 1000})["check_passed"][1]
     assert "the column refund is text" in capsys.readouterr().err
+    assert step("select count(*) as n, max(batch) as latest from (select '17' as batch) as r", expect={"min": 1})["check_passed"][1]
 
 
 @pytest.mark.parametrize("kind", ["sqlite"])

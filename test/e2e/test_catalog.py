@@ -43,9 +43,10 @@ def listed(client, query):
     return ids
 
 
-def test_a_table_has_the_freshness_of_the_signal_of_its_step(node):
-    run(node, "load", reports(writes=[table("t.Orders")]) | {"announce": {"t/orders": {"day": "20250101"}}}, {},
+def test_a_table_has_the_freshness_of_the_signal_after_its_step(node):
+    run(node, "load", reports(writes=[table("t.Orders")]) | {"transition": ["s2"]}, {"announce": {"t/orders": {"day": "20250101"}}},
         reports(writes=[table("t.orders"), table("t.orders", "other")], reads=[table("t.raw")]))
+    assert eventually(lambda: node.get("/catalog/entry?focus=dataset:other/orders"))["name"] == "t.orders"
     for name in ("t/orders", "t/unused"):
         node.ok("POST", "/signal-declarations", {"signal": {"name": name, "partitions": {"day": "daily"}, "freshness": "1h"}})
     assert entry(node, "dataset:db/t.Orders")["late"]["signal"] == "t/orders"

@@ -31,7 +31,7 @@ def test_a_withdrawal_makes_readers_stale_and_a_rerun_follows_the_table(node):
         return node.tutti("partitions", name, "--from", "2026-01-05", "--to", "2026-01-05", "-o", "text").stdout.splitlines()[1].split()[1]
 
     push(node, "load", reporting_job(writes=[written("orders")], checks=[{"status": "failed"}]), day="20260105")
-    push(node, "mart", reporting_job(writes=[written("mart")]) | {"wait_for": {"table:dwh/Orders": DAY}}, day="20260105")
+    push(node, "mart", reporting_job(writes=[written("mart")]) | {"wait_for": {"table:dwh/orders": DAY}}, day="20260105")
     for name in ("mart", "load"):
         start(node, name, day="2026-01-05")
     wait_for_runs(node, "mart", 1)
@@ -43,7 +43,7 @@ def test_a_withdrawal_makes_readers_stale_and_a_rerun_follows_the_table(node):
     assert viewer.call("POST", "/partitions/actions/withdraw", request).status == 403
     for params, status in [({}, 400), ({"day": 1.5}, 400), ({"day": None}, 400), ({"dya": 20260105}, 404)]:
         assert node.call("POST", "/partitions/actions/withdraw", request | {"params": params}).status == status
-    node.tutti("partitions", "table:dwh/orders", "--withdraw", "-p", "day=20260105")
+    node.tutti("partitions", "table:dwh/Orders", "--withdraw", "-p", "day=20260105")
     assert (state("table:dwh/orders"), state("table:dwh/mart")) == ("withdrawn", "stale")
     start(node, "load")
     wait_for_runs(node, "load", 2)
@@ -59,6 +59,16 @@ def test_a_table_of_another_connection_is_not_announced_and_its_reader_is_warned
     assert node.get("/signals?name=table:dwh/own&first=1")["elements"]
     reader = push(node, "payroll", start_on={"table:hr/pay": DAY})
     assert "no run has written [table:hr/pay]" in reader.stderr
+
+
+def test_a_write_in_an_environment_starts_only_the_readers_of_that_environment(node):
+    node.ok("POST", "/projects", {"name": "sales"})
+    node.tutti("env", "set", "sales@pr-1")
+    node.tutti("--env", "pr-1", "push", node.file("connection: {name: sales/db, url: 'sqlite:///./a.db'}"))
+    node.tutti("--env", "pr-1", "run", node.file("""workflow: {id: sales.load, jobs: [
+        job: {id: a, sql: {connection: sales/db, query: create table t as select 1 as n}},
+        job: {id: b, type: noop, wait_for: {'table:sales/db/t': {}}}]}"""))
+    assert not node.get("/signals?name=table:sales/db/t&first=1")["elements"]
 
 
 def test_each_model_of_a_large_project_has_its_own_parents(node):

@@ -4,10 +4,10 @@
 #include "actors/api/trials/callers.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/engine/signal/match.hpp"
+#include "runtime/engine/views/catalog/unwritten_tables.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/signals/signal_flaws.hpp"
-#include "runtime/model/signals/table_names.hpp"
 
 #include <cmath>
 
@@ -65,8 +65,8 @@ void announce(const api_deps& deps, const request& asked, responder to) {
   auto body = read_body<model::signal_create_request>(asked, "SignalCreateRequest");
   if (!body)
     return to(to_response(body.error()));
-  body->name = model::name_in_environment(asked.environment,
-                                          model::canonical_signal_name(body->name));
+  body->name = views::stored_signal_name(deps.rows,
+                                         model::name_in_environment(asked.environment, body->name));
   if (auto flaw = model::name_flaw(body->name))
     return to(to_response({ec::bad_request, validation_failure, {"name " + *flaw}}));
   if (auto ok = require(asked, {access::role::run, access::resource::signal, body->name}); !ok)
@@ -188,7 +188,7 @@ void add_signal_routes(route_table& to, const deps_ptr& deps) {
           [deps](request asked, responder answer) { read_one(*deps, asked, answer); }});
   add_read(to, needs::named(access::role::view, access::resource::signal, "name").also_for_steps(),
            signals_path, [deps](param_reader& read) -> views::json_result {
-             auto name = model::canonical_signal_name(read.required_text("name"));
+             auto name = read.required_text("name");
              auto page = page_of(read);
              return page ? views::signals(deps->rows, name, *page) : page.error();
            });

@@ -3,9 +3,9 @@
 #include "actors/api/named_values.hpp"
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/http/errors.hpp"
+#include "runtime/engine/views/catalog/unwritten_tables.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/signals/signal_flaws.hpp"
-#include "runtime/model/signals/table_names.hpp"
 
 namespace tutti::http {
 
@@ -19,8 +19,7 @@ result<model::signal_instance> read_withdrawn_partition(const request& req) {
     return bad_request(
       R"(expected the signal and the params of its partition, such as {"signal": "orders", "params": {"day": "2026-01-05"}})");
   model::signal_instance partition;
-  partition.name = model::name_in_environment(req.environment,
-                                              model::canonical_signal_name(args.text("signal")));
+  partition.name = model::name_in_environment(req.environment, args.text("signal"));
   auto& values = partition.params.emplace();
   for (const auto& [name, value] : params->get_object()) {
     if (!value.is_int64() && (!value.is_string() || !model::exact_digits(value).empty()))
@@ -34,6 +33,7 @@ result<model::signal_instance> read_withdrawn_partition(const request& req) {
 
 status serve_withdrawal(const api_deps& deps, const request& req, const responder& to) {
   auto partition = TUTTI_TRY(read_withdrawn_partition(req));
+  partition.name = engine::views::stored_signal_name(deps.rows, partition.name);
   TUTTI_TRY(require(req, {access::role::run, access::resource::signal, partition.name}));
   mark_announced_params(req, partition);
   const auto respond = [to](const result<engine::answer>& stored) {

@@ -15,6 +15,7 @@
 #include "runtime/engine/index/state.hpp"
 #include "runtime/engine/state/run_date.hpp"
 #include "runtime/engine/views/catalog/catalog.hpp"
+#include "runtime/engine/views/catalog/unwritten_tables.hpp"
 #include "runtime/engine/views/partitions/partitions.hpp"
 #include "runtime/engine/views/search/timeline.hpp"
 #include "runtime/engine/views/search/workflow_groups.hpp"
@@ -22,7 +23,6 @@
 #include "runtime/engine/views/survey/resume_plan.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
-#include "runtime/model/signals/table_names.hpp"
 
 #include <fmt/format.h>
 
@@ -259,7 +259,7 @@ ordered_map<std::string> read_partition_params(filter_reader& filters) {
 json_result survey_partitions(survey_call& call) {
   auto& filters = call.filters;
   const survey::partition_query query{
-    .signal = model::canonical_signal_name(filters.text("signal")),
+    .signal = engine::views::stored_signal_name(call.rows, filters.text("signal")),
     .key = filters.text("key"),
     .range = read_key_range(filters),
     .params = read_partition_params(filters),
@@ -274,7 +274,7 @@ json_result survey_partitions(survey_call& call) {
 json_result survey_partition_grid(survey_call& call) {
   auto& filters = call.filters;
   const survey::partition_query query{
-    .signal = model::canonical_signal_name(filters.text("signal")),
+    .signal = engine::views::stored_signal_name(call.rows, filters.text("signal")),
     .range = read_key_range(filters),
     .first = static_cast<std::size_t>(filters.number("first", 100, 1, 2000)),
     .now = call.deps.now(),

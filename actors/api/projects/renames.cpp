@@ -2,6 +2,7 @@
 
 #include "actors/api/projects/ownership.hpp"
 #include "actors/api/trials/routes.hpp"
+#include "runtime/engine/views/catalog/unwritten_tables.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/projects/project.hpp"
@@ -58,6 +59,8 @@ result<std::string> stored_workflow_id(const api_deps& deps, const std::string& 
 }
 
 result<std::string> stored_focus(const api_deps& deps, const std::string& focus) {
+  if (const std::string signal = "signal:"; focus.starts_with(signal))
+    return signal + engine::views::stored_signal_name(deps.rows, focus.substr(signal.size()));
   const std::string kind = focus.starts_with("workflow:") ? "workflow:" : "";
   const auto id = TUTTI_TRY(stored_workflow_id(deps, focus.substr(kind.size())));
   return kind + id;

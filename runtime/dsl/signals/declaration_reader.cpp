@@ -6,7 +6,6 @@
 #include "runtime/dsl/sources/settings.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
-#include "runtime/model/signals/table_names.hpp"
 #include "runtime/model/signals/windows.hpp"
 #include "runtime/model/wording/plain_messages.hpp"
 
@@ -76,7 +75,6 @@ private:
         out_.add(item.at(), here,
                  "unknown time zone " + quoted(*text) + "; expected a name such as Europe/Berlin");
       (key == "name" ? declaration_.name : declaration_.partitions.timezone) = std::move(*text);
-      declaration_.name = model::canonical_signal_name(declaration_.name);
     }
   }
 

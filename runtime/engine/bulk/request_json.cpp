@@ -4,7 +4,6 @@
 #include "runtime/engine/views/partitions/key_range.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
-#include "runtime/model/signals/table_names.hpp"
 
 #include <boost/json.hpp>
 
@@ -221,8 +220,6 @@ status read_rerun_request(const boost::json::value& body, bulk_request& request)
   auto& name = request.spec.focus;
   if (focus && focus->is_string())
     name = focus->get_string().subview();
-  if (constexpr std::string_view kind = "signal:"; name.starts_with(kind))
-    name = std::string{kind} + model::canonical_signal_name(name.substr(kind.size()));
   if ((!name.starts_with("signal:") && !name.starts_with("workflow:"))
       || name.size() > focus_bytes_max || name.find('\0') != std::string::npos)
     return bad_request("[focus] must be signal:NAME or workflow:ID");

@@ -17,7 +17,6 @@
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
-#include "runtime/model/signals/table_names.hpp"
 
 #include <boost/json/object.hpp>
 #include <boost/json/value.hpp>
@@ -61,6 +60,8 @@ public:
   status on(const announce_signal& x) {
     auto& name = mem_.name();
     stored_signal next{x.what, x.request, x.producer};
+    if (x.by && x.by->position < 0)
+      next.request = table_write_request;
     next.what.name = name;
     next.what.create_time = ctx_.now;
     if (next.what.request_time == 0)
@@ -171,7 +172,12 @@ public:
     return unit{};
   }
 
-  status on(const timer_fired& x) { return forget_instances(mem_, x, ctx_, out_); }
+  status on(const timer_fired& x) {
+    TUTTI_TRY(forget_instances(mem_, x, ctx_, out_));
+    if (mem_.state == signal_state{})
+      before_ = mem_.state;
+    return unit{};
+  }
 
   status on(const put_source& request) { return change_source(mem_.name(), request, ctx_, out_); }
 
@@ -233,7 +239,7 @@ private:
   /// repeat. Otherwise it is a duplicate, as in Maestro, and only its time is kept for partitions.
   status announce_again(const announce_signal& request, stored_signal event, std::int64_t number) {
     // Each write of a table is a new version, also the second one of a run.
-    if (model::is_table_signal(mem_.name())) {
+    if (event.request == table_write_request) {
       event.what.instance_id
         = model::name_uuid(fmt::format("{}:{}", event.what.instance_id, mem_.state.latest));
       event.chain = request.chain;

@@ -4,9 +4,11 @@
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/signal/checks.hpp"
+#include "runtime/engine/signal/declarations.hpp"
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/signal/unblocked.hpp"
+#include "runtime/model/signals/table_names.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <algorithm>
@@ -73,6 +75,33 @@ status erase_oldest_events(signal_memory& mem, std::int64_t last, time_ms time,
   return unit{};
 }
 
+/// The time of the last write of a table that nobody has declared, announced or waited for. 0 for
+/// any other signal.
+/// @pre at most `signals_kept` events are left
+result<time_ms> last_write_of_unused_table(const signal_memory& mem, const surroundings& ctx) {
+  const auto& state = mem.state;
+  if (!model::is_table_signal(mem.name()) || state.latest == 0 || state.listeners > 0
+      || state.had_repeat_listener)
+    return time_ms{0};
+  const auto declaration = TUTTI_TRY(read_declaration(*ctx.rows, mem.name()));
+  auto is_used = declaration.has_value();
+  const auto note_wait = [&](std::string_view, std::string_view) {
+    is_used = true;
+    return false;
+  };
+  TUTTI_TRY(ctx.rows->scan(rows::unblocked_prefix(mem.name(), state.oldest),
+                           rows::unblocked_prefix(mem.name(), state.latest + 1), note_wait));
+  auto time = ctx.now; // A decision cannot read the event that it stores.
+  const auto note_event = [&](std::int64_t number, const stored_signal& event) {
+    is_used = is_used || event.request != table_write_request;
+    if (number == state.latest)
+      time = event.what.create_time;
+    return !is_used;
+  };
+  TUTTI_TRY(each_old(mem, state.latest, *ctx.rows, note_event));
+  return is_used ? 0 : time;
+}
+
 } // namespace
 
 status plan_forgetting(signal_memory& mem, const surroundings& around, outcome& out) {
@@ -86,16 +115,20 @@ status plan_forgetting(signal_memory& mem, const surroundings& around, outcome& 
   if (state.forget_due > around.now + longest_wait)
     out.timers.push_back({false, timer_kind::deletion, std::exchange(state.forget_due, 0), 0});
   // A time that has passed is that of a timer which a node of an earlier release has taken.
-  if (state.forget_due > around.now || state.latest - state.oldest < around.options->signals_kept)
+  if (state.forget_due > around.now)
     return unit{};
   time_ms created = 0;
-  auto ok = each_old(mem, state.latest - 1, *around.rows, [&](std::int64_t number, auto& oldest) {
+  const auto note_oldest = [&](std::int64_t number, auto& oldest) {
     state.oldest = number;
     created = oldest.what.create_time;
     return false;
-  });
-  if (!ok || created == 0)
-    return ok;
+  };
+  if (state.latest - state.oldest < around.options->signals_kept)
+    created = TUTTI_TRY(last_write_of_unused_table(mem, around));
+  else
+    TUTTI_TRY(each_old(mem, state.latest - 1, *around.rows, note_oldest));
+  if (created == 0)
+    return unit{};
   auto pause = state.oldest > state.told ? telling_pause_ms : around.options->deletion_pause_ms;
   state.forget_due = std::max(created + kept_ms + kept_ms / slack_part, around.now + pause);
   out.timers.push_back({true, timer_kind::deletion, state.forget_due, 0});
@@ -111,6 +144,12 @@ status forget_instances(signal_memory& mem, const timer_fired& timer, const surr
   state.forget_due = 0;
   if (kept_ms == 0)
     return unit{};
+  if (state.latest - state.oldest < around.options->signals_kept) {
+    const auto written = TUTTI_TRY(last_write_of_unused_table(mem, around));
+    if (written != 0 && written <= around.now - kept_ms)
+      TUTTI_TRY(erase_signal_rows(mem, around, out));
+    return unit{};
+  }
   slice_budget budget{static_cast<std::size_t>(around.options->deletion_rows_max)};
   return erase_oldest_events(mem, last_to_go(state, *around.options), around.now - kept_ms, budget,
                              around, out);

@@ -4,8 +4,12 @@
 
 /// Old instances of a signal go, with their values and request ids, so that a name can be announced
 /// for years (decision 16). The newest ones stay, and those that listeners have not heard of. A
-/// name has at most one timer for it, and many instances go at a time.
+/// name has at most one timer for it, and many instances go at a time. A table that nobody depends
+/// on expires entirely, because a job may create one each day.
 namespace tutti::engine {
+
+/// Stored: the `request` of an event that stands for a reported write.
+inline constexpr std::string_view table_write_request = "table write";
 
 /// Arms the timer if there is none and something will have to go. For the end of each decision.
 status plan_forgetting(signal_memory& memory, const surroundings& around, outcome& out);

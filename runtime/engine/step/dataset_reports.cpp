@@ -1,5 +1,6 @@
 /// Turns the data report of a step into links, check results and the events of its tables.
 
+#include "runtime/access/step_rights.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/base/warning_reasons.hpp"
 #include "runtime/engine/index/datasets.hpp"
@@ -13,6 +14,7 @@
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/signals/signal_flaws.hpp"
+#include "runtime/model/signals/table_names.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -72,6 +74,34 @@ std::uint64_t table_selector(const run_context& run, const datasets_used& report
   return selector;
 }
 
+/// The steps of an environment know their connections by the stored names.
+std::string stored_table_name(std::string_view workflow_id, std::string table) {
+  const auto prefix = model::environment_prefix(model::environment_of(workflow_id));
+  if (table.starts_with(std::string{model::table_signal_prefix} + prefix))
+    table.erase(model::table_signal_prefix.size(), prefix.size());
+  return model::name_used_by(workflow_id, table);
+}
+
+/// The signals that the step has announced, and those that steps downstream of it will announce.
+std::set<std::string> explicit_signals(const step_memory& mem,
+                                       const std::vector<model::signal_output>& outputs) {
+  std::set<std::string> names;
+  for (const auto& output : outputs)
+    names.insert(output.name);
+  const auto& steps = mem.run->workflow->workflow.steps;
+  const auto announces_table = [](const model::step& step) {
+    return step.signal_outputs
+           && std::ranges::any_of(*step.signal_outputs, model::is_table_signal,
+                                  &model::signal_output_definition::name);
+  };
+  if (std::ranges::any_of(steps, announces_table))
+    for (const auto* step : access::steps_reached_from(steps, mem.id.step_id))
+      if (step->signal_outputs && !step->runs_on)
+        for (const auto& output : *step->signal_outputs)
+          names.insert(model::name_used_by(mem.run->defining_workflow(), output.name));
+  return names;
+}
+
 class dataset_reporter {
 public:
   dataset_reporter(const step_memory& mem, model::data_report report, bool has_failed,
@@ -91,7 +121,7 @@ public:
                 "rest is not recorded; split the step.";
     for (auto* list : {&report_.reads, &report_.writes})
       for (auto& dataset : *list) {
-        dataset.table = model::name_used_by(mem_.run->defining_workflow(), dataset.table);
+        dataset.table = stored_table_name(mem_.run->defining_workflow(), dataset.table);
         const auto admitted = admit(dataset);
         if (admitted)
           continue;
@@ -119,12 +149,12 @@ public:
           send_results({.signal = output.name}, partition_, report_.checks[{}]);
   }
 
-  /// Skips the tables that the step announces itself. Returns the number of responses to await.
+  /// Skips the tables that the workflow announces. Returns the number of responses to await.
   std::int64_t announce_tables(const std::vector<model::signal_output>& outputs) {
+    const auto announced = explicit_signals(mem_, outputs);
     std::vector<model::signal_output> events;
     for (const auto& dataset : report_.writes)
-      if (!dataset.table.empty()
-          && std::ranges::count(outputs, dataset.table, &model::signal_output::name) == 0) {
+      if (!dataset.table.empty() && !announced.contains(dataset.table)) {
         events.emplace_back().name = dataset.table;
         events.back().params = dataset.partition.value_or(partition_);
       }

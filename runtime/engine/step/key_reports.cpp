@@ -4,6 +4,7 @@
 #include "runtime/engine/graph/restart_path.hpp"
 #include "runtime/engine/keys/inputs.hpp"
 #include "runtime/engine/machine/processor.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/state/run.hpp"
 
 #include <algorithm>
@@ -84,6 +85,8 @@ void report_inputs(const step_memory& mem, const surroundings& ctx, outcome& out
   if (!mem.state.dependencies || mem.run->properties().trial)
     return;
   auto inputs = awaited_inputs(*mem.state.dependencies, ctx.now);
+  if (!all_speak(protocol_6, ctx))
+    std::erase_if(inputs, [](const run_input& input) { return input.params.empty(); });
   // An input without reads replaces no earlier read.
   if (!may_keep_dependent_work(mem, *ctx.rows))
     for (auto& input : inputs)

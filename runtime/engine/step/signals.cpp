@@ -13,7 +13,6 @@
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/signals/signal_flaws.hpp"
-#include "runtime/model/signals/table_names.hpp"
 
 #include <algorithm>
 
@@ -137,8 +136,7 @@ step_processor::evaluate_dependency(const model::signal_dependency_definition& x
   if (!values)
     return values.error();
   model::signal_dependency out;
-  out.name = model::name_used_by(mem_.run->defining_workflow(),
-                                 model::canonical_signal_name(text_of(*values, name_key)));
+  out.name = model::name_used_by(mem_.run->defining_workflow(), text_of(*values, name_key));
   out.status = signal_match_status::pending;
   if (!x.match_params)
     return out;
@@ -288,8 +286,7 @@ model::value_map entries_of(const model::param& x) {
 model::signal_output dynamic_output(const model::param& x, const step_memory& mem) {
   auto all = entries_of(x);
   model::signal_output out;
-  out.name = model::name_used_by(mem.run->defining_workflow(),
-                                 model::canonical_signal_name(text_of(all, name_key)));
+  out.name = model::name_used_by(mem.run->defining_workflow(), text_of(all, name_key));
   for (auto& [name, value] : all) {
     if (name == name_key)
       continue;
@@ -338,8 +335,7 @@ step_processor::evaluate_output(const model::signal_output_definition& x) {
   if (!values)
     return values.error();
   model::signal_output out;
-  out.name = model::name_used_by(mem_.run->defining_workflow(),
-                                 model::canonical_signal_name(text_of(*values, name_key)));
+  out.name = model::name_used_by(mem_.run->defining_workflow(), text_of(*values, name_key));
   for (auto& [name, value] : *values) {
     if (name == name_key)
       continue;

@@ -4,7 +4,6 @@
 #include "runtime/model/json.hpp"
 #include "runtime/model/signals/input_mapping.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
-#include "runtime/model/signals/table_names.hpp"
 #include "runtime/model/signals/window_reader.hpp"
 #include "runtime/model/signals/windows.hpp"
 #include "runtime/model/validate.hpp"
@@ -144,7 +143,7 @@ result<signal_trigger> parse_start_on_item(const boost::json::value& value) {
     return bad_request("expected signals with their params, such as {db/orders: {day: $day}}");
   start_on_reader reader;
   for (const auto& signal : value.get_object())
-    TUTTI_TRY(reader.add_signal(canonical_signal_name(signal.key()), signal.value()));
+    TUTTI_TRY(reader.add_signal(std::string{signal.key()}, signal.value()));
   return reader.finish();
 }
 

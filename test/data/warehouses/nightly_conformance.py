@@ -31,6 +31,11 @@ def pytest_generate_tests(metafunc):
         metafunc.parametrize("database", kinds, indirect=True)
 
 
+@pytest.fixture(autouse=True)
+def bulk(copy):
+    copy.defaults["bulk"] = True
+
+
 @pytest.fixture(scope="module")
 def start(tmp_path_factory):
     with contextlib.ExitStack() as servers:
@@ -56,10 +61,21 @@ def test_a_load_of_trino_is_one_commit(copy, trino, table, mode):
     assert trino.fetch(f"select count(*) from {table}") == [[20_000 + {"append": 2, "replace": 0}.get(mode, 1)]]
 
 
+@pytest.mark.parametrize("mode", ["append", "replace"])
+def test_the_generic_loader_checks_values_before_it_deletes(copy, database, table, mode, capsys):
+    target = create(database, table)
+    copy.defaults.clear()
+    assert "row 3" in copy.error(copy.file(f"id\n1\n{'x' if database.kind == 'snowflake' else 2**31}\n"), target, mode=mode)
+    assert database.rows(table) == OLD
+    copy(copy.file(NEW), target, mode=mode)
+    assert (database.rows(table), "set copy.bulk" in capsys.readouterr().out) == (MODES[mode][2], True)
+
+
 def test_a_catalog_of_trino_without_merge(copy, trino, table):
     trino.run(f"create table memory.default.{table} (n tinyint, code varchar(2), data varbinary, doc json, clock time(3))")
     target = trino.place(f"memory.default.{table}")
-    assert "range" in copy.error(copy.file("n\n128\n"), target, mode="append")
+    for is_bulk in (True, False):
+        assert "row 2" in copy.error(copy.file("n\n128\n"), target, mode="append", bulk=is_bulk)
     copy(copy.file("n,code,data,doc,clock\n1,ab,\\x00ff,[1],10:00:00.5\n"), target, mode="replace")
     assert "NOT_SUPPORTED" in copy.error(copy.file("n\n2\n"), target, mode="replace")
     assert trino.rows(target["table"]) == ["1|ab|b'\\x00\\xff'|[1]|10:00:00.500000"]

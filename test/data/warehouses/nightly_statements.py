@@ -23,6 +23,11 @@ from tutti._data.copy.warehouses.mssql import MssqlTable
 from tutti._data.errors import DataError
 
 
+@pytest.fixture(autouse=True)
+def bulk(copy):
+    copy.defaults["bulk"] = True
+
+
 def private_key():
     key = rsa.generate_private_key(65537, 2048)
     return key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()).decode()

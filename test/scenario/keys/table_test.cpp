@@ -1,5 +1,6 @@
 /// Tables as signals, their checks by partition, and withdrawals.
 
+#include "runtime/engine/signal/state.hpp"
 #include "runtime/engine/views/catalog/catalog.hpp"
 #include "runtime/engine/views/catalog/unwritten_tables.hpp"
 #include "test/scenario/keys/keyed_world.hpp"
@@ -29,7 +30,7 @@ public:
     pass(1);
   }
 
-  void push_mart(const std::string& input = "table:dwh/public.Orders") {
+  void push_mart(const std::string& input = table) {
     push(fmt::format("start_on: {{'{}': {{day: $day}}}}\n", input)
            + one_noop("announce: {mart: {day: $day}}"),
          {.workflow = "mart"});
@@ -139,7 +140,7 @@ TEST_CASE("a backfilled write has the date of its run, unless the step announces
   w.backfill(5, 5);
   w.done("a", 1, table_world::report());
   CHECK(w.signal(table_world::table).at("params").at("day") == "2023-01-05");
-  w.push(one_job("announce: {'table:dwh/Orders': {month: '2023-01'}}"));
+  w.push(one_job("announce: {'table:dwh/orders': {month: '2023-01'}}"));
   w.done("a", w.start(), table_world::report());
   CHECK(w.signal(table_world::table).at("seq_id") == 2);
   CHECK(w.signal(table_world::table).at("params").at("month") == "2023-01");
@@ -154,10 +155,51 @@ TEST_CASE("a workflow that writes its own input runs a bounded number of times")
   CHECK(w.instances("fix") == 1);
 }
 
+TEST_CASE("a signal that is only named like a table keeps its spelling and its duplicates") {
+  table_world w;
+  w.push(one_noop("announce: {'table:dwh/Orders': {n: 1}}"));
+  w.start();
+  w.start();
+  CHECK(w.signal("table:dwh/Orders").at("seq_id") == 1);
+}
+
+TEST_CASE("a table that a later step announces has no event before that") {
+  table_world w;
+  w.push(R"(jobs: [{job: {id: a, type: shell, script: x, transition: [b]}},
+    {job: {id: b, type: noop, announce: {'table:dwh/orders': {audited: 1}}}}])");
+  w.done("a", w.start(), table_world::report());
+  CHECK(w.signal(table_world::table).at("seq_id") == 1);
+  CHECK(w.signal(table_world::table).at("params").at("audited") == 1);
+}
+
+TEST_CASE("a table expires entirely after its last write, unless a workflow depends on it") {
+  for (const std::string_view use : {"", "start_on", "wait_for"}) {
+    table_world w;
+    const auto latest_after = [&](std::int64_t days) {
+      w.pass(days * 86'400);
+      const auto id = engine::signal_entity(table_world::table);
+      return engine::load_signal(id, w.reader().of(id)).value().state.latest;
+    };
+    for (auto day = 1; day <= 12; ++day)
+      w.load(day, failed_check);
+    CHECK(latest_after(300) == 12);
+    w.load(13);
+    if (use == "start_on")
+      w.push_mart();
+    if (use == "wait_for") {
+      w.push(one_noop("wait_for: {'table:dwh/orders': {day: 20230113}}"));
+      w.start();
+    }
+    CHECK(latest_after(300) == 13);
+    CHECK(latest_after(110) == (use.empty() ? 0 : 13));
+  }
+}
+
 TEST_CASE("a table that nobody writes is named with the nearest one") {
   table_world w;
   w.load(1);
-  for (const auto* name : {"table:dwh/ordres", "table:dw/raw.orders", "orders"}) {
+  for (const auto* name :
+       {"table:dwh/ordres", "table:dw/raw.orders", "table:dwh/Orders", "orders"}) {
     w.push_mart(name);
     CHECK_MESSAGE(w.explains("mart", "[table:dwh/orders]"), name);
   }

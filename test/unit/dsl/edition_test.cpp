@@ -42,6 +42,20 @@ TEST_CASE("in edition 2, a Copy step evolves a table unless it says otherwise") 
   CHECK(stored("2", "to: {path: /b.csv}") == stored("1", "to: {path: /b.csv}"));
 }
 
+TEST_CASE("only edition 2 ignores the spelling of a table") {
+  const auto stored = [](const std::string& edition, const std::string& table) {
+    const auto signal = "{'table:dwh/" + table + "': {day: $day}}";
+    const auto request = dsl::read_workflow("tutti: " + edition
+                                            + "\nworkflow: {id: w, owner: me, start_on: " + signal
+                                            + ", jobs: [{job: {id: a, type: noop, wait_for: "
+                                            + signal + ", announce: " + signal + "}}]}");
+    REQUIRE(request);
+    return model::to_text(model::to_json(request->workflow));
+  };
+  CHECK(stored("2", "public.Orders") == stored("2", "orders"));
+  CHECK(stored("1", "Orders").find("orders") == std::string::npos);
+}
+
 TEST_CASE("a project file declares a known edition") {
   CHECK_FALSE(dsl::read_project_file("project: {name: a}")->defaults.copies_bundle);
   CHECK(dsl::read_project_file("project: {name: a, edition: 2}")->defaults.copies_bundle);

@@ -20,6 +20,10 @@ namespace {
 class tables_feature final : public feature {
 public:
   explicit tables_feature(feature_context context) : feature(std::move(context)) {
+    // Otherwise the whole signal could expire.
+    engine::declare_signal declare;
+    declare.declaration.emplace().name = table_.workflow_id;
+    enqueue(table_, engine::make_message(std::move(declare)));
     enqueue_push(fmt::format(
       R"(workflow: {{id: tables, owner: sim, run_strategy: parallel, jobs: [
         {{job: {{id: {}, type: shell, script: copy, retry: {{errors: 0, platform: 0}}}}}}]}})",

@@ -76,9 +76,12 @@ json_result data_catalog_entry(const shard_reader& from, const std::string& focu
   reader read{from};
   catalog_entries entries{read, now};
   const auto name = focus.substr(focus.find(':') + 1);
-  for (const auto& node : focus.starts_with("dataset:") ? data_lineage{read}.find_datasets(name)
-                                                        : std::vector{lineage_node{.name = name}})
-    if (auto entry = node.id() == focus ? entries.json_of(node, true) : std::nullopt)
+  const auto nodes = focus.starts_with("dataset:") ? data_lineage{read}.find_datasets(name)
+                                                   : std::vector{lineage_node{.name = name}};
+  const auto is_short_name = nodes.size() == 1 && !nodes.front().is_signal();
+  for (const auto& node : nodes)
+    if (auto entry = is_short_name || node.id() == focus ? entries.json_of(node, true)
+                                                         : std::nullopt)
       return read.finish(std::move(*entry));
   if (read.failed())
     return read.finish(json::object{});

@@ -1,11 +1,53 @@
 #include "runtime/engine/views/catalog/data_links.hpp"
 
+#include "runtime/access/step_rights.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/signals/table_names.hpp"
 
 #include <algorithm>
 
 namespace tutti::engine::views::survey {
+
+namespace {
+
+/// The signals that a writing step announces, or else those of the steps after it that write
+/// nothing. A Python workflow, for example, announces in a step of its own.
+std::set<std::string> signals_of_write(data_links& links, const std::string& workflow_id,
+                                       const std::string& step_id) {
+  std::map<std::string, std::set<std::string>> by_step;
+  for (const auto& used : links.read.uses(workflow_id))
+    if (used.role == use_role::announces)
+      by_step[used.step_id].insert(used.name);
+  if (by_step.empty() || by_step.contains(step_id))
+    return by_step[step_id];
+  for (const auto& link : links.read.datasets(workflow_id))
+    if (link.writes)
+      by_step.erase(link.step_id);
+  const auto state = by_step.empty() ? std::nullopt : links.read.workflow(workflow_id);
+  const auto definition = state ? links.read.definition(*state) : std::nullopt;
+  std::set<std::string> signals;
+  if (!definition)
+    return signals;
+  links.reads += 2 + definition->steps.size();
+  for (const auto* step : access::steps_reached_from(definition->steps, step_id))
+    if (!step->runs_on)
+      signals.merge(by_step[step->id]);
+  return signals;
+}
+
+std::set<std::string> writers_before(data_links& links, const std::string& workflow_id,
+                                     const std::string& signal) {
+  std::set<std::string> steps;
+  for (const auto& link : links.read.datasets(workflow_id))
+    if (link.writes && steps.size() < catalog_workflows_max)
+      steps.insert(link.step_id);
+  std::erase_if(steps, [&](const std::string& step_id) {
+    return !signals_of_write(links, workflow_id, step_id).contains(signal);
+  });
+  return steps;
+}
+
+} // namespace
 
 std::vector<std::string> data_links::workflows_of(facet kind, const std::string& name,
                                                   bool& is_incomplete) {
@@ -43,9 +85,7 @@ void data_links::add_write(const std::string& workflow_id, const dataset_link& l
   found.update_time = std::max(found.update_time, link.time);
   if (const auto& inputs = link.dataset.inputs)
     found.inputs.insert(inputs->begin(), inputs->end());
-  for (const auto& used : read.uses(workflow_id))
-    if (used.role == use_role::announces && used.step_id == link.step_id)
-      found.signals.insert(used.name);
+  found.signals.merge(signals_of_write(*this, workflow_id, link.step_id));
 }
 
 void data_links::add_links(const model::dataset& dataset, linked_data& found) {
@@ -86,6 +126,8 @@ linked_data data_links::of_signal(const std::string& name) {
   if (model::is_table_signal(name))
     for (const auto& id : workflows_of(facet::table, name, found.is_incomplete))
       announcers.try_emplace(id);
+  for (auto& [id, steps] : announcers)
+    steps.merge(writers_before(*this, id, name));
   for (const auto& [id, steps] : announcers)
     for (const auto& link : read.datasets(id)) {
       if (link.dataset.table != name
@@ -94,7 +136,7 @@ linked_data data_links::of_signal(const std::string& name) {
         continue;
       if (link.dataset.is_checked)
         found.checkers[subject_of(link.dataset)][id].insert(link.step_id);
-      if (link.writes)
+      if (link.writes && link.dataset.table == name)
         found.producers[id].insert(link.step_id);
       if (link.writes && found.datasets.size() < catalog_workflows_max)
         found.datasets.insert(link.dataset.id());

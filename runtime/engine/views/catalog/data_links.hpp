@@ -13,8 +13,7 @@ inline constexpr std::size_t catalog_workflows_max = 200;
 using step_sets = std::map<std::string, std::set<std::string>>;
 
 /// What definitions and reports say about a signal or a dataset. A signal and a dataset belong
-/// together only if the signal is the table's own, or if one step announces it and writes the
-/// other.
+/// together only if the signal is the table's own, or if its announcement follows the write.
 struct linked_data {
   step_sets producers{};
   step_sets consumers{};

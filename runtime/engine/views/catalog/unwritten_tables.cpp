@@ -93,13 +93,26 @@ bool has_signal_events(survey::reader& read, const std::string& signal) {
 
 } // namespace
 
+std::string stored_signal_name(const shard_reader& from, const std::string& name) {
+  const auto canonical = model::canonical_signal_name(name);
+  if (canonical == name)
+    return name;
+  survey::reader read{from};
+  const auto exists = [&](const std::string& signal) {
+    return read.row<signal_state>(signal_entity(signal), rows::signal(signal)).has_value();
+  };
+  return exists(canonical) && !exists(name) && !read.failed() ? canonical : name;
+}
+
 std::string unwritten_table_text(const shard_reader& from, const std::string& signal) {
   survey::reader read{from};
   if (!from.shows_signal(signal) || has_signal_events(read, signal))
     return {};
   const auto name = model::plain_name(signal);
   const auto is_table = name.starts_with(model::table_signal_prefix);
-  const auto nearest = nearest_written_table(read, signal, is_table ? 2 : 0);
+  auto nearest = model::canonical_signal_name(name);
+  if (nearest == name)
+    nearest = nearest_written_table(read, signal, is_table ? 2 : 0);
   if (!is_table)
     return nearest.empty()
              ? nearest
@@ -115,6 +128,8 @@ bool may_write_table(const model::workflow& definition, const std::string& table
   const auto uses = uses_of(definition);
   if (const auto own = std::ranges::find(uses, table, &use::name); own != uses.end())
     return own->role == use_role::announces;
+  if (table != model::canonical_signal_name(table))
+    return false;
   const auto connection = model::connection_of_table(table);
   return std::ranges::any_of(access::all_steps(definition.steps), [&](const model::step* step) {
     const auto is_connected = [&](const use& used) {

@@ -5,6 +5,9 @@
 /// Finds the waits for tables that nobody writes. A shard that cannot be read yields no message.
 namespace tutti::engine::views {
 
+/// For a request: the canonical name of a table, if only that one is in use. Otherwise `name`.
+std::string stored_signal_name(const shard_reader& from, const std::string& name);
+
 /// For a table without events, or a signal without events that is named like a table: says so, with
 /// the nearest name. Otherwise empty.
 std::string unwritten_table_text(const shard_reader& from, const std::string& signal);

@@ -1,5 +1,6 @@
 #include "runtime/engine/views/survey/data_lineage.hpp"
 
+#include "runtime/base/text.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/signals/table_names.hpp"
 
@@ -209,6 +210,31 @@ std::vector<data_edge> data_lineage::edges_of(const lineage_node& node) {
   return edges;
 }
 
+namespace {
+
+/// By ID. `name` may omit the catalog and the schema, as statements do, and the port.
+std::map<std::string, lineage_node> tables_with_short_name(reader& read, const std::string& name) {
+  const auto table_start = name.rfind('/') + 1;
+  const auto suffix = '.' + lower(name.substr(table_start));
+  const auto server = table_start == 0 ? "" : lower(name.substr(0, table_start - 1)) + ':';
+  std::map<std::string, lineage_node> found;
+  merged_scan scan{read};
+  scan.add_all(rows::facet_prefix(facet::dataset).substr(0, 2));
+  for (auto row = scan.next(); row && found.size() < 2; row = scan.next()) {
+    const auto full = row->id();
+    if (!('.' + full).ends_with(suffix) || full.find('/') != std::string::npos)
+      continue;
+    const std::string workflow_id{row->suffix().data() + full.size() + 1};
+    for (const auto& link : read.datasets(workflow_id, full))
+      if (const auto node = node_of_dataset(link.dataset.id());
+          lower(node.name_space + ':').starts_with(server))
+        found.emplace(node.id(), node);
+  }
+  return found;
+}
+
+} // namespace
+
 std::vector<lineage_node> data_lineage::find_datasets(const std::string& name) {
   constexpr auto namespace_slashes_max = 20;
   std::map<std::string, lineage_node> found;
@@ -223,6 +249,8 @@ std::vector<lineage_node> data_lineage::find_datasets(const std::string& name) {
     if (start == 0)
       break;
   }
+  if (found.empty())
+    found = tables_with_short_name(read_, name);
   std::vector<lineage_node> datasets;
   datasets.reserve(found.size());
   for (const auto& entry : found)

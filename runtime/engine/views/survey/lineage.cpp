@@ -2,6 +2,7 @@
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/trigger/keyed_join.hpp"
 #include "runtime/engine/trigger/state.hpp"
+#include "runtime/engine/views/catalog/unwritten_tables.hpp"
 #include "runtime/engine/views/survey/data_lineage.hpp"
 #include "runtime/engine/views/survey/signals.hpp"
 #include "runtime/engine/views/uses/usages.hpp"
@@ -570,7 +571,7 @@ result<lineage_node> find_focus(lineage_context& context, const std::string& foc
        {node_kind::signal, node_kind::workflow, node_kind::dataset, node_kind::source})
     if (focus.starts_with(fmt::format("{}:", to_string(known))))
       kind = known;
-  const auto name = model::canonical_signal_name(kind ? focus.substr(focus.find(':') + 1) : focus);
+  const auto name = stored_signal_name(read.from, kind ? focus.substr(focus.find(':') + 1) : focus);
   // A table stands for its dataset, which has its inputs and readers.
   if (!kind && model::is_table_signal(name))
     for (const auto& edge : data.edges_of({.name = name}))

@@ -1,9 +1,11 @@
 #include "runtime/engine/views/survey/signals.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/engine/signal/retention.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/trigger/keyed_join.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/signals/table_names.hpp"
 
 namespace tutti::engine::views::survey {
 
@@ -60,6 +62,18 @@ instance_origin origin_of(reader& read, const std::string& id, std::int64_t inst
   const auto& ids = spec->initiator.signal_id_map;
   const auto* seq_id = ids ? ids->find(name) : nullptr;
   return {.time = spec->create_time, .seq_id = seq_id ? *seq_id : 0};
+}
+
+/// Whether the signal exists only because steps write its table.
+bool is_unnamed_table(reader& read, const std::string& name) {
+  if (!model::is_table_signal(name))
+    return false;
+  const auto id = signal_entity(name);
+  const auto state = read.row<signal_state>(id, rows::signal(name)).value_or(signal_state{});
+  const auto event = read.row<stored_signal>(id, rows::signal_instance(name, state.latest));
+  merged_scan users{read};
+  users.add_all(rows::facet_prefix(facet::signal, name));
+  return event && event->request == table_write_request && !users.more();
 }
 
 } // namespace
@@ -167,7 +181,8 @@ json_result signal_names(const shard_reader& from, const query& asked) {
     scan.skip_id(*at);
     const auto name = at->id();
     if (name != cursor && lower(name).find(lower(asked.filter.part)) != std::string::npos
-        && from.shows_signal(name)) {
+        && from.shows_signal(name)
+        && (!asked.filter.part.empty() || !is_unnamed_table(read, name))) {
       if (elements.size() == asked.first || budget.full())
         return page(true);
       budget.add(elements.emplace_back(signal_json(read, name)));

@@ -284,6 +284,12 @@ std::vector<param_spec> entries() {
     {.name = "newest",
      .help = "For `merge`: the column whose greatest value wins among rows with the same key",
      .min_protocol = settings_protocol_6},
+    {.name = "bulk",
+     .type = param_type::boolean,
+     .help = "Whether a warehouse is [loaded in bulk](../guide/databases.md#warehouse-loads). "
+             "Default: true in edition 2",
+     .in_form = false,
+     .min_protocol = settings_protocol_6},
     {.name = "allow_empty",
      .type = param_type::boolean,
      .help = "Whether a source without rows is accepted",

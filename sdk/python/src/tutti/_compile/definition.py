@@ -226,7 +226,7 @@ def _compile(workflow: DeclaredWorkflow, edition: Edition) -> Compiled:
         subworkflows = [node.target for node in nodes if node.kind == "workflow"]
         if "validate_parameters" not in workflow.settings:
             _relax_schemas(fields.get("param_schema", {}), nodes, defaults, location)
-    definition = {"properties": properties, "workflow": {"tutti": 1, "id": workflow.id, **fields, "steps": steps}}
+    definition = {"properties": properties, "workflow": {"tutti": 1, "id": workflow.id, **edition.with_signal_names(fields), "steps": steps}}
     renamed = [f"{location}: to set the argument {name}, use the parameter {param_name(name)}" for name in schemas if name != param_name(name)]
     notice = "\n".join(dict.fromkeys([*(driver_notices(function, edition) if is_dynamic else ()), *renamed]))
     return Compiled(workflow, definition, code, subworkflows, edition, notice)

@@ -281,14 +281,14 @@ class StepWriter:
         if node.kind == "wait_for":
             match = {name: {"param": param, "operator": "="} for name, param in params.items()}
             limit = {name: duration_json(value) for name, value in node.options.items()}
-            dependency = {"name": escape(node.target), "match_params": match, **({"any_date_format": True} if match else {})}
-            return {"type": "NoOp", "signal_dependencies": [dependency], **limit}
+            dependency = {"name": escape(self._edition.signal_name(node.target)), "match_params": match}
+            return {"type": "NoOp", "signal_dependencies": [dependency | ({"any_date_format": True} if match else {})], **limit}
         if setup := node.options.get("teardown_of"):
             return {"type": "NoOp", "lifecycle": "TEARDOWN", "requires_success": [setup.id]}
         if node.options.get("is_setup"):
             return {"type": "NoOp", "lifecycle": "SETUP"}
         if node.kind == "announce":
-            return {"type": "NoOp", "signal_outputs": [{"name": escape(node.target), "params": params}]}
+            return {"type": "NoOp", "signal_outputs": [{"name": escape(self._edition.signal_name(node.target)), "params": params}]}
         if node.kind == "next" and node.parent:
             params = dict(zip(node.parent.item_names, params.values(), strict=True))
         return {"type": "NoOp", "params": params}

@@ -74,7 +74,7 @@ class Naming:
             name = tuple(part or default for part, default in zip(("",) * missing + name, (*self.defaults, ""), strict=True))
         parts = [part.lower() if self.case == "ignored" else part for part in name]
         is_home = len(parts) > 1 and parts[0].lower() == self.home.lower()
-        table = ".".join(filter(None, parts[1:] if is_home else parts))
+        table = ".".join(filter(None, parts[1:] if is_home else parts)).replace("/", ".")  # The last slash ends the connection.
         return Dataset(self.namespace, ".".join(filter(None, parts)), f"{self.connection}/{table}" if self.connection else "")
 
     def in_session(self, database: Database, names: Collection[Name]) -> Naming:
@@ -97,7 +97,8 @@ def naming(kind: str, settings: Mapping[str, Any], connection: str = "") -> Nami
     if system == "duckdb":
         stated[0] = pathlib.PurePath(settings.get("path", "")).name.strip(":").partition(".")[0]
     defaults = tuple(part or default for part, default in zip(stated, known.defaults, strict=False))
-    return Naming(system, _namespace(system, settings, known.port), known.case, defaults, defaults[0] if defaults else "", connection)
+    scheme = "mariadb" if kind.startswith("mariadb") else system
+    return Naming(system, _namespace(scheme, settings, known.port), known.case, defaults, defaults[0] if defaults else "", connection)
 
 
 def naming_of(connection: Connection, name: str) -> Naming:

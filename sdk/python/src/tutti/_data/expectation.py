@@ -15,6 +15,7 @@ from tutti._data.errors import DataError
 from tutti._data.lineage import Check, Lineage
 from tutti._data.report import Report
 from tutti._data.results import Column, Result, Row
+from tutti._runtime.run_warnings import warn
 
 _LABEL_TYPES = ("string", "date", "time", "timestamp", "timestamptz", "binary")
 # Money, intervals, bits and JSON arrive as strings too, but the query may mean them to be checked. PostgreSQL's enums have no name here.
@@ -42,7 +43,6 @@ class Expectation:
             raise DataError("sql.expect is no_rows, but result: row needs a row; remove result")
         query = settings.get("query", "")
         self._extremes = {"".join(name).lower() for name in _EXTREME.findall(query if isinstance(query, str) else "\n".join(query))}
-        self._warned: set[str] = set()
         self._columns: list[Column] = []
         self._examples: list[Row] = []
         self._rows = self._failed_rows = 0
@@ -82,13 +82,13 @@ class Expectation:
         return all(value is not None and self._holds(value) for value in values)
 
     def _check_label(self, name: str, *, has_fraction: bool) -> None:
-        """For a string that is a number. As text, 9.5 is greater than 1200."""
-        if name.lower() in self._extremes or re.fullmatch(r"(?i)(min|max)(\(.*\))?", name):
+        """For a string that is a number. As text, 9.5 is greater than 1200. A whole number may be an ID that labels the row."""
+        is_extreme = name.lower() in self._extremes or re.fullmatch(r"(?i)(min|max)(\(.*\))?", name)
+        if is_extreme and has_fraction and not self._warns:
             raise DataError(f"sql.expect cannot check the column {name}, because the database has compared its numbers as text. Cast the argument "
                             "of min or max to a number, or cast the result to text and name it if it labels the row")
-        if has_fraction and name not in self._warned:
-            self._warned.add(name)
-            print(f"warning: the column {name} is text, so sql.expect does not check it; cast it to a number", file=sys.stderr, flush=True)
+        if is_extreme or has_fraction:
+            warn("step_warning", f"the column {name} is text, so sql.expect does not check it; cast it to a number")
 
     def _holds(self, value: Any) -> bool:
         if not self._bounds:

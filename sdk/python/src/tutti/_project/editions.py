@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import os
+import re
 import sys
 import warnings
 from collections.abc import Callable, Mapping
@@ -35,6 +36,7 @@ class Edition(NamedTuple):
     imports_in_steps: bool  # The default of the option import_in_steps.
     relocates_paths: bool  # An absolute path of a project file in a traced argument leads into the bundle.
     evolves_tables: bool  # A Copy step adds and widens the columns of its table.
+    folds_table_names: bool  # The signal of a table has its canonical name, as in runtime/model/signals/table_names.hpp.
     hints_results: bool  # A result may differ from the return annotation.
 
     def apply_to_job(self, step: dict[str, Any], params: Mapping[str, Any]) -> None:
@@ -45,6 +47,20 @@ class Edition(NamedTuple):
             target = settings.get("to")
             if isinstance(target, dict) and ("table" in target or (isinstance(target.get("format"), str) and target["format"] == "delta")):
                 step["params"]["copy"]["value"].setdefault("evolve", {"type": "BOOLEAN", "value": True})
+
+    def signal_name(self, name: str) -> str:
+        connection, _, table = name.rpartition("/")
+        if not self.folds_table_names or not connection.startswith("table:") or "$" in name:
+            return name
+        table = re.sub(r'["`\[\]]', "", table).encode().lower().decode()
+        return connection + "/" + re.sub(r"^(?:public|main|dbo)\.(?=[^.]*$)", "", table)
+
+    def with_signal_names(self, fields: dict[str, Any]) -> dict[str, Any]:
+        """For the `start_on` of a workflow. Two spellings of one table stay as they are, so that neither input is dropped."""
+        if not self.folds_table_names or not isinstance(fields.get("start_on"), list):
+            return fields
+        triggers = [max({self.signal_name(name): params for name, params in inputs.items()}, inputs, key=len) for inputs in fields["start_on"]]
+        return fields | {"start_on": triggers}
 
 
 EDITIONS = {number: Edition._make(number > 1 for _ in Edition._fields) for number in (1, 2)}

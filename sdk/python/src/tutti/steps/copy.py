@@ -44,7 +44,7 @@ def copy(source: Mapping[str, Any], target: Mapping[str, Any], *, mode: Literal[
          allow_empty: bool = False, where: str | None = None, cursor: str | Mapping[str, Any] | None = None,
          new_columns: Literal["fail", "add", "ignore"] | None = None, column_names: Literal["keep", "lower", "snake_case"] | None = None,
          add_columns: Mapping[str, Any] | None = None, null_values: Mapping[str, Sequence[str]] | None = None, newest: str | None = None,
-         evolve: bool | None = None, preview: bool = False, **options: Unpack[StepOptions]) -> Job[CopyResult]:
+         evolve: bool | None = None, bulk: bool | None = None, preview: bool = False, **options: Unpack[StepOptions]) -> Job[CopyResult]:
     """Describes a Copy step, which moves rows between files and databases. Call the result in a workflow, where it returns a `CopyResult`.
 
     Args:
@@ -63,6 +63,7 @@ def copy(source: Mapping[str, Any], target: Mapping[str, Any], *, mode: Literal[
         null_values: The values that mean NULL, by column.
         newest: For "merge": the column whose greatest value wins among rows with the same key.
         evolve: Give a table new columns and wider types when the rows need them. Default: true in edition 2.
+        bulk: Load a warehouse through a staging table, and not row by row. Default: true in edition 2.
         preview: Print the plan of the load, and change nothing.
         options: Those of `tutti.step`, such as `retries` and `timeout`.
     """
@@ -75,5 +76,6 @@ def copy(source: Mapping[str, Any], target: Mapping[str, Any], *, mode: Literal[
                 "new_columns": new_columns, "column_names": column_names, "add_columns": add_columns and dict(add_columns), "newest": newest,
                 "null_values": null_values and {name: _markers(values) for name, values in null_values.items()},
                 "preview": preview}
-    params = {"copy": {name: value for name, value in settings.items() if value} | ({} if evolve is None else {"evolve": evolve})}
+    switches = {name: value for name, value in (("evolve", evolve), ("bulk", bulk)) if value is not None}
+    params = {"copy": {name: value for name, value in settings.items() if value} | switches}
     return _CopyJob(type="Copy", name="copy", params=params, outputs=CopyResult, options=options, ordered=True)

@@ -94,7 +94,7 @@ def _with_new_columns(rows: Rows, new: list[int], key: list[int], target: Target
     prepared = target.prepare_new(unprepared)
     columns = list(rows.columns)
     for index, column in zip(new, prepared.columns, strict=True):
-        columns[index] = dataclasses.replace(column, is_untyped=column.is_untyped and target.marks_untyped and index not in key)
+        columns[index] = dataclasses.replace(column, is_untyped=column.is_untyped and settings.evolve and target.marks_untyped and index not in key)
         if column.is_untyped and not columns[index].is_untyped and _keeps_types(settings):
             warn("column_guessed", f'the column "{column.name}" is empty, so it is text in {target.name}, also for later loads; set its type in '
                                    "copy.columns")

@@ -109,6 +109,7 @@ class Settings:
     null_values: dict[str, tuple[str, ...]]
     newest: str
     evolve: bool
+    bulk: bool | None  # None if neither the step nor its edition has chosen.
     target_error: str = ""  # Why a preview has no target, although `to` is set.
 
 
@@ -123,6 +124,7 @@ def parse(entries: dict[str, Any]) -> Settings:
         params=entries.get("params", {}), cursor=Cursor(**entries["cursor"]) if "cursor" in entries else None,
         new_columns=entries.get("new_columns", ""), column_names=entries.get("column_names", "keep"), text_rows=entries.get("text_rows", 0),
         add_columns=_map(entries, "add_columns"), newest=entries.get("newest", ""), evolve=entries.get("evolve", False),
+        bulk=entries.get("bulk", "evolve" in entries or None),
         null_values={name: _markers(name, values) for name, values in entries.get("null_values", {}).items()})
     markers = (*settings.source.null_values, *(marker for values in settings.null_values.values() for marker in values))
     settings = dataclasses.replace(settings, source=dataclasses.replace(settings.source, any_null_values=markers))
@@ -159,6 +161,7 @@ def _check_mode(settings: Settings, target: Location) -> None:
             (mode != "merge" and settings.newest, "copy.newest applies only to mode merge"),
             (mode != "merge" and settings.cursor and settings.cursor.lookback, "copy.cursor.lookback copies rows again, so it requires mode merge"),
             (settings.evolve and not target.is_table, "copy.evolve requires a table as the target; use copy.new_columns"),
+            (settings.bulk is False and not target.table, "copy.bulk requires a table of a warehouse as the target"),
             (settings.where and mode != "replace", "copy.where applies only to mode replace"),
             (settings.where and not target.is_table and not target.partition_by,
              "copy.where requires a table, or a directory with to.partition_by"),

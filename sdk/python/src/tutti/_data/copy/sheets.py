@@ -20,6 +20,7 @@ from tutti._data.copy.plan import Plan, Target
 from tutti._data.copy.rows import Column, Rows
 from tutti._data.copy.settings import Location, Settings
 from tutti._data.copy.sheet_cells import NUMBER_FORMATS, sheet_value
+from tutti._data.copy.sheets_api import InvalidRequest
 from tutti._data.copy.spreadsheet import Spreadsheet, Tab
 from tutti._data.copy.tally import Tally
 from tutti._data.copy.values import python_records, with_typed_cells
@@ -70,7 +71,12 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> N
         raise
     report = tally.report(spreadsheet.url_of(target.id), Dataset(f"gsheets://{spreadsheet.id}", target.title))
     external_id.report(json.dumps({"tab": staging.id, "outputs": report.outputs}))
-    spreadsheet.update(_with_filter_suspended(requests, target, spreadsheet.filters.get(target.id, {}), row_spans))
+    try:
+        spreadsheet.update(requests)
+    except InvalidRequest:
+        if (suspended := _with_filter_suspended(requests, target, spreadsheet.filters.get(target.id, {}), row_spans)) is requests:
+            raise
+        spreadsheet.update(suspended)
     report.write()
 
 

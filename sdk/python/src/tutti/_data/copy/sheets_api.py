@@ -41,6 +41,10 @@ def _send(url: str, method: str = "GET", body: bytes | None = None, headers: dic
         return types.SimpleNamespace(status=response.status, headers=response.headers, data=response.read())
 
 
+class InvalidRequest(DataError):
+    """Google has applied no part of it."""
+
+
 class Client:
     def __init__(self, connection: Connection) -> None:
         if connection.kind != "gsheets":
@@ -98,8 +102,9 @@ class Client:
         except (ValueError, KeyError, TypeError):
             message = "no details"
         hint = f". Check the spreadsheet's id, and share it with {self.account}" if response.status in (403, 404) else ""
-        return self.connection.error(f"Google Sheets responded with {response.status}: {message}{hint}",
-                                     platform=response.status == 429 or response.status >= 500)
+        error = self.connection.error(f"Google Sheets responded with {response.status}: {message}{hint}",
+                                      platform=response.status == 429 or response.status >= 500)
+        return InvalidRequest(str(error)) if response.status == 400 else error
 
 
 def parse_spreadsheet(text: str) -> tuple[str, int | None]:

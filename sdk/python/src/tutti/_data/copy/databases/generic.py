@@ -19,9 +19,10 @@ from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
 
 _KEYS_IN_QUERY = 500
-_INTEGER_BITS = {"SMALLINT": 16, "MEDIUMINT": 24, "INTEGER": 32}
+_INTEGER_BITS = {"TINYINT": 8, "SMALLINT": 16, "MEDIUMINT": 24, "INTEGER": 32}
 # Elsewhere, as in SQLite and Oracle, INTEGER and REAL may have more bits.
-_WITH_STANDARD_SIZES = frozenset({"postgresql", "mysql", "mariadb", "mssql", "awsathena", "presto", "db2", "teradatasql"})
+_WITH_STANDARD_SIZES = frozenset({"postgresql", "mysql", "mariadb", "mssql", "awsathena", "presto", "trino", "redshift", "databricks",
+                                  "db2", "teradatasql"})
 
 
 def portable_types() -> dict[str, Any]:

@@ -10,7 +10,7 @@ from tutti._data import connection, database_file, datasets, drivers, transactio
 from tutti._data.copy import conversion, planning, retyping, where
 from tutti._data.copy.databases.cursor_store import Move, open_store
 from tutti._data.copy.databases.table import Table
-from tutti._data.copy.databases.tables import open_table
+from tutti._data.copy.databases.tables import open_target
 from tutti._data.copy.plan import Plan, type_text
 from tutti._data.copy.rows import CellError, Column, Rows
 from tutti._data.copy.settings import Location, Settings
@@ -27,7 +27,7 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally, move
     with drivers.connect(link) as database:
 
         def work() -> Report:
-            table = open_table(database, location.table)
+            table = open_target(database, location.table, settings)
             store = open_store(database, location.table) if move and (move.after or move.is_reset) else None
             if store:
                 table.create_schema()
@@ -53,7 +53,7 @@ def preview(rows: Rows, location: Location, settings: Settings) -> Plan:
     with drivers.connect(link, read_only=not is_new_file) as database:
         database.begin(read_only=True)
         where.bound(settings, database)
-        table = open_table(database, location.table)
+        table = open_target(database, location.table, settings)
         return planning.make(rows, table.describe(table.columns()), settings)
 
 

@@ -66,7 +66,7 @@ class Table(LakeTable):
 
     def dataset(self) -> Dataset:
         below = self._uri.removeprefix(lakes.delta_uri(self.connection, "")).strip("/") if self.connection else ""
-        return datasets.at_location(self._uri, table=below and f"{self.location.connection}/{below}")
+        return datasets.at_location(self._uri, table=below and f"{self.location.connection}/{below.replace('/', '.')}")
 
     def columns(self) -> list[Column]:
         return [dataclasses.replace(target_column(field), is_untyped=_UNTYPED_KEY in (field.metadata or {}) and self._is_empty(field),
