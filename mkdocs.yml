@@ -149,6 +149,7 @@ nav:
       - reference/step-types.md
       - reference/copy.md
       - reference/copy-files.md
+      - reference/databases.md
       - reference/sql-values.md
       - reference/partitions.md
       - reference/json.md
