@@ -84,6 +84,15 @@ def test_a_table_that_is_only_defined_is_not_announced():
     assert [dataset.table for dataset in lineage.writes] == ["", "dwh/b"]
 
 
+@pytest.mark.parametrize(("query", "is_announced"), [
+    ("truncate t", False), ("delete from t", False), ("delete from t where day = :day", False),
+    ("delete from t where day = :day; insert into t values (:day)", True), ("delete from t where amount < 0", True),
+    ("delete from t where id in (select id from cancelled where day = :day)", True),
+])
+def test_a_table_that_is_only_cleared_is_not_announced(query, is_announced):
+    assert [bool(dataset.table) for dataset in lineage_of(query).writes] == [is_announced]
+
+
 @pytest.mark.parametrize("seed", range(30))
 def test_the_inputs_of_a_table_are_where_its_rows_came_from(seed):
     """Each row has the name of its origin. The script reuses the names of its work tables."""

@@ -25,6 +25,7 @@ class _Table:
     inputs: list[_Table] = dataclasses.field(default_factory=list)
     is_temporary: bool = False
     is_written: bool = False
+    is_filled: bool = False  # It is written, and not only cleared.
 
 
 class Flow:
@@ -43,6 +44,7 @@ class Flow:
             table = self._table(dataset)
             table.inputs += self._last_reads
             table.is_written |= effect.changes_rows
+            table.is_filled |= effect.changes_rows and not effect.clears
             if not table.is_written:
                 table.original = None
         for dataset in map(dataset_of, effect.drops):
@@ -50,19 +52,19 @@ class Flow:
         for old, new in effect.renames:
             table = self._table(dataset_of(old))
             del self._tables[dataset_of(old)]
-            table.name, table.is_written = dataset_of(new), True
+            table.name, table.is_written, table.is_filled = dataset_of(new), True, True
             self._tables[table.name] = table
 
     def lineage(self) -> Lineage:
-        """A table that is only defined has no signal, because its rows are still to come."""
+        """A table that is only defined or cleared has no signal, because its rows are still to come."""
         lineage = Lineage(_lasting(self._reads))
         for name, table in self._tables.items():
-            if table.is_written and not table.is_temporary:
+            if table.is_filled and not table.is_temporary:
                 moved = [table.original] if table.original else []
                 lineage.writes[name] = [other for other in dict.fromkeys(moved + _lasting(table.inputs)) if other != name]
                 # A table that is moved aside for its replacement is no input of the step.
                 lineage.reads += [other for other in moved if other not in self._tables and other not in lineage.reads]
-            elif not table.original and not table.is_temporary:
+            elif (table.is_written or not table.original) and not table.is_temporary:
                 lineage.writes[name._replace(table="")] = None
         return lineage
 

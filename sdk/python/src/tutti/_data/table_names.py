@@ -42,6 +42,7 @@ class Effect(NamedTuple):
     creates: bool = False  # The written table is a new one.
     is_temporary: bool = False
     changes_rows: bool = True  # False if it only defines the table.
+    clears: bool = False  # It removes all rows, or those that a param selects.
 
     @property
     def names(self) -> list[Name]:
@@ -85,7 +86,8 @@ def effect_of(statement: Statement, resolve: Callable[[str], object], dialect: D
                     ) or reader.selects_into_temporary
     return Effect(reader.reads, reader.targets(), is_temporary=is_temporary,
                   creates=is_temporary or (keyword == "create" and "exists" not in words[:7]),
-                  changes_rows=keyword != "create" or bool(reader.reads) or not {"as", "select", "clone", "location"}.isdisjoint(outer))
+                  changes_rows=keyword != "create" or bool(reader.reads) or not {"as", "select", "clone", "location"}.isdisjoint(outer),
+                  clears=keyword in ("truncate", "delete") and not reader.reads and ("where" not in outer or bool(statement.names)))
 
 
 def _alteration(reader: _Reader, pairs: set[tuple[str, str]]) -> Effect:
