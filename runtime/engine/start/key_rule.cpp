@@ -68,7 +68,9 @@ time_ms local_start_of(const cron::zone& zone, std::int64_t day) {
 
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
 bool uses_signals(const model::step& step) {
-  return step.signal_dependencies || step.signal_outputs
+  const auto type = to_string(step.type);
+  const auto announces_tables = type == "Copy" || type == "Sql" || type == "Dbt";
+  return step.signal_dependencies || step.signal_outputs || announces_tables
          || (step.steps && std::ranges::any_of(*step.steps, uses_signals));
 }
 
