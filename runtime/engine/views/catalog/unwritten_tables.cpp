@@ -91,6 +91,59 @@ bool has_signal_events(survey::reader& read, const std::string& signal) {
   return read.failed() || (state && state->latest > 0);
 }
 
+std::string writing_step_text(const std::string& workflow_id, const dataset_link& link) {
+  return fmt::format("step [{}] of workflow [{}]", link.step_id, model::plain_name(workflow_id));
+}
+
+std::string failed_write_text(survey::reader& read, const std::string& table) {
+  auto is_incomplete = false;
+  for (const auto& id : survey::data_links{read}.workflows_of(facet::table, table, is_incomplete))
+    for (const auto& link : read.datasets(id))
+      if (link.writes && link.dataset.table == table && link.time == 0)
+        return fmt::format("[{}] is announced when {} succeeds; so far it has failed",
+                           model::plain_name(table), writing_step_text(id, link));
+  return {};
+}
+
+/// Finds a step that fills a table of this name without a connection, such as dbt with its profile.
+std::string unconnected_write_text(survey::reader& read, const std::string& table) {
+  if (!model::environment_of(table).empty())
+    return {};
+  const auto bare = bare_table_name(table);
+  auto prefix = rows::facet_prefix(facet::dataset, {});
+  prefix.pop_back();
+  survey::merged_scan scan{read};
+  scan.add_all(prefix);
+  while (const auto row = scan.next()) {
+    const auto name = row->id();
+    const std::string id = row->suffix().data() + name.size() + 1;
+    if (bare_table_name(name) != bare || !read.entry(id))
+      continue;
+    for (const auto& link : read.datasets(id, name))
+      if (link.writes && link.dataset.name == name && link.dataset.table.empty()
+          && link.dataset.inputs)
+        return fmt::format("{} writes [{}] without a connection, so it does not announce [{}]; set "
+                           "its connection, or add announce: {{{}: {{}}}}",
+                           writing_step_text(id, link), name, table, table);
+  }
+  return {};
+}
+
+/// Finds a step that writes the same dataset through another connection.
+std::string other_connection_text(survey::reader& read, const std::string& table) {
+  survey::data_links links{read};
+  auto own = links.of_signal(table);
+  for (const auto& dataset : own.datasets)
+    for (const auto& id : links.workflows_of(facet::dataset, dataset.name, own.is_incomplete))
+      for (const auto& link : read.datasets(id, dataset.name))
+        if (link.writes && link.dataset.id() == dataset && !link.dataset.table.empty()
+            && !own.producers.contains(id))
+          return fmt::format("[{}] misses the writes of {}, which names the same table [{}]; write "
+                             "it through one connection",
+                             table, writing_step_text(id, link), link.dataset.table);
+  return {};
+}
+
 } // namespace
 
 std::string stored_signal_name(const shard_reader& from, const std::string& name) {
@@ -117,6 +170,9 @@ std::string unwritten_table_text(const shard_reader& from, const std::string& si
     return nearest.empty()
              ? nearest
              : fmt::format("signal [{}] has no events; the table is named [{}]", name, nearest);
+  for (const auto explain : {failed_write_text, unconnected_write_text})
+    if (auto cause = explain(read, signal); !cause.empty())
+      return cause;
   return fmt::format(
     "no run has written [{}]; {}", name,
     nearest.empty()
@@ -153,10 +209,12 @@ unwritten_table_warnings(const shard_reader& from, const model::workflow& defini
   survey::reader read{from};
   std::vector<std::string> warnings;
   for (const auto& table : tables)
-    if (!has_signal_events(read, table) && !has_future_writer(read, table, definition.id)
-        && !(is_pushed_with_it && is_pushed_with_it(table)))
-      if (auto problem = unwritten_table_text(from, table); !problem.empty())
-        warnings.push_back(std::move(problem));
+    if (has_signal_events(read, table))
+      warnings.push_back(other_connection_text(read, table));
+    else if (!has_future_writer(read, table, definition.id)
+             && !(is_pushed_with_it && is_pushed_with_it(table)))
+      warnings.push_back(unwritten_table_text(from, table));
+  std::erase(warnings, "");
   return warnings;
 }
 
