@@ -34,7 +34,7 @@ function Inputs({ inputs = [] }: Pick<Partition, 'inputs'>) {
       Made from
       {inputs.map((input, i) => (
         <a key={i} className="link" href={signalHref(input.signal, { event: input.seq_id })}>
-          {input.signal} {paramsText(input)}
+          {`${input.signal} ${paramsText(input)}`.trim()}
           {input.seq_id && `, version ${input.seq_id}`}
         </a>
       ))}

@@ -91,7 +91,12 @@ export function EventsPanel({
               <tr key={key}>
                 <td className="num dim wide">{row.seq_id}</td>
                 <td className="mono cut" title={paramsText(row)}>
-                  {row.withdrawn && <span className="st wait">withdrawn</span>} {paramsText(row)}
+                  {paramsText(row)}
+                  {row.withdrawn && (
+                    <p>
+                      <span className="st wait">withdrawn</span>
+                    </p>
+                  )}
                 </td>
                 <td className="soft cut">
                   <Time at={row.time} />

@@ -8,7 +8,7 @@ import { Panel } from '../../ui/Panel';
 import { Empty } from '../../ui/states';
 import { Glyph } from '../../ui/status';
 import { TypeIcon } from '../../ui/TypeIcon';
-import { shortTime, standing } from './lineage';
+import { datasetLabel, shortTime, standing } from './lineage';
 
 function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
   const { id, name, last_event } = node;
@@ -40,11 +40,11 @@ function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
   if (node.kind !== 'workflow')
     return {
       ...shared,
-      title: node.table?.replace('table:', '') ?? name,
       className: `data ${me}`,
       href: `/s${queryString({ focus: id })}`,
       icon: <TypeIcon type={node.kind} />,
-      detail: node.namespace ?? [`${node.type} source`, node.owner].filter(Boolean).join(', '),
+      detail: [`${node.type} source`, node.owner].filter(Boolean).join(', '),
+      ...(node.kind === 'dataset' && datasetLabel(node)),
     };
   const { status, words } = standing(node, edges);
   return {

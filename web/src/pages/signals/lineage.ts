@@ -8,6 +8,16 @@ export const paramsText = (event?: Pick<SignalEvent, 'params'>) =>
     .map(([name, value]) => `${name}=${valueText(value)}`)
     .join(' ');
 
+/** The last part of a name comes first, because the datasets of one graph share the rest. */
+export function datasetLabel({ name, namespace = '' }: Pick<LineageNode, 'name' | 'namespace'>) {
+  const isFile = name.includes('/') || /^(file$|s3:)/.test(namespace);
+  const at = name.lastIndexOf(isFile ? '/' : '.');
+  return {
+    title: name.slice(at + 1) || name,
+    detail: at > 0 ? `${name.slice(0, at)}, ${namespace}` : namespace,
+  };
+}
+
 /** "09:07" today, else "2 Dec". */
 export const shortTime = (time: number) =>
   date(time) === date(Date.now()) ? clock(time) : date(time).replace(/ \d+$/, '');

@@ -56,13 +56,15 @@ export function NextStarts({ version, latest }: Props) {
           <p className="dim">This workflow has no schedule or signal trigger.</p>
         )}
         {signals.map(([name, entry]) => (
-          <p key={name} className="soft cut" title={inputText(entry)}>
-            On signal{' '}
-            <a className="mono" href={signalHref(name)}>
-              {name}
-            </a>
-            {inputText(entry) && ` (${inputText(entry)})`}
-          </p>
+          <div key={name}>
+            <p className="soft cut">
+              On signal{' '}
+              <a className="mono" href={signalHref(name)}>
+                {name}
+              </a>
+            </p>
+            {inputText(entry) && <p className="note">{inputText(entry)}</p>}
+          </div>
         ))}
         {triggers.map((trigger, i) => (
           <div key={i} className="row">
