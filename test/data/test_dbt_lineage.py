@@ -8,7 +8,7 @@ import pytest
 from harness import ROOT, eventually
 
 from tutti._data import datasets
-from tutti._data.dbt.lineage import lineage_of
+from tutti._data.dbt.lineage import lineage_of, unselected_count
 from tutti._data.lineage import size_of
 from tutti._data.report import OUTPUT_CHARACTERS_MAX
 
@@ -108,6 +108,7 @@ def test_a_partial_or_failed_build_reports_the_parents_of_what_it_has_built(size
                 for key, node in manifest["nodes"].items() if node["relation_name"] is not False}
     results = [{"unique_id": key, "status": status} for key, status in statuses.items() if status != "unselected"]
     report, lost = lineage_of(manifest, results, NAMING).to_json(OUTPUT_CHARACTERS_MAX)
+    assert unselected_count(manifest, results) == list(statuses.values()).count("unselected")
     assert size_of(report) <= OUTPUT_CHARACTERS_MAX
     assert loss in lost if loss else not lost
     assert all("namespace" in entry for entry in report["writes"][:200] + report["reads"][:200])

@@ -1,5 +1,6 @@
 #include "runtime/engine/index/datasets.hpp"
 
+#include "runtime/engine/index/report_extent.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
@@ -78,10 +79,11 @@ std::size_t sum_of_largest_reports(const dataset_links& all, const dataset_link&
   return sum;
 }
 
-void update_dataset_link(dataset_link& known, dataset_link next, bool has_failed) {
+void update_dataset_link(dataset_link& known, dataset_link next, const datasets_used& report) {
+  const auto has_failed = report.has_failed;
   const auto is_same_instance = known.instance_id == next.instance_id;
-  // Another iteration may have run the checks.
-  if (has_failed || is_same_instance)
+  // Another iteration or selection may have run the checks.
+  if (has_failed || is_same_instance || (report.selector == report_extent::partial && !next.writes))
     known.dataset.is_checked = next.dataset.is_checked |= known.dataset.is_checked;
   next.report_size = std::max(next.report_size, known.report_size);
   const auto is_recent = is_same_instance && next.time < known.time + dataset_time_precision_ms
@@ -113,7 +115,7 @@ void add_dataset_links(dataset_links& all, const datasets_used& report, dataset_
         continue;
       bytes = next_bytes;
       if (known != positions.end()) {
-        update_dataset_link(all.links[known->second], link, report.has_failed);
+        update_dataset_link(all.links[known->second], link, report);
       } else {
         positions[{writes, dataset.id()}] = all.links.size();
         all.links.push_back(link);
@@ -127,14 +129,17 @@ bool is_link_of_step(const dataset_link& link, const datasets_used& report) {
          && (link.step_id == report.step_id || !link.driver_step_id.empty());
 }
 
-/// Removes the files of other instances, which tend to have a new name in each run, and their
-/// oldest links beyond the limit. @pre the links are sorted by time
+/// Removes the files of other instances, which tend to have a new name in each run, the tables
+/// that a complete report lacks, and the oldest links beyond the limit. @pre the links are sorted
+/// by time
 void remove_earlier_links(dataset_links& all, const datasets_used& report, std::size_t allowance) {
   const auto is_earlier = [&](const dataset_link& link) {
     return is_link_of_step(link, report) && link.instance_id != report.instance_id;
   };
   std::erase_if(all.links, [&](const dataset_link& link) {
-    return is_earlier(link) && link.step_id == report.step_id && is_file_dataset(link.dataset);
+    return is_earlier(link) && link.step_id == report.step_id
+           && (is_file_dataset(link.dataset)
+               || (report.selector == report_extent::complete && link.selector == 0));
   });
   auto count = all.links.size();
   std::erase_if(all.links, [&](const dataset_link& link) {
@@ -228,7 +233,7 @@ status index_datasets(const std::string& workflow_id, const datasets_used& repor
     .instance_id = report.instance_id,
     .time = report.has_failed ? 0 : ctx.now,
     .version_id = version_id,
-    .selector = report.selector,
+    .selector = report.selector > report_extent::partial ? report.selector : 0,
     .driver_step_id = report.driver_step_id,
     .report_size = is_by_step ? std::ssize(report.inputs) + std::ssize(report.outputs) : 0};
   const auto allowance = sum_of_largest_reports(before, common);
@@ -236,7 +241,7 @@ status index_datasets(const std::string& workflow_id, const datasets_used& repor
   if (!report.has_failed) {
     std::ranges::stable_sort(after.links, {}, &dataset_link::time);
     remove_earlier_links(after, report, allowance);
-    if (knows_tables)
+    if (knows_tables && report.selector != report_extent::partial)
       remove_links_of_other_versions(after, report, version_id);
   }
   after.links.resize(std::min(after.links.size(), dataset_links_max + allowance));

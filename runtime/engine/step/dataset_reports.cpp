@@ -9,6 +9,7 @@
 #include "runtime/engine/params/supplied_params.hpp"
 #include "runtime/engine/signal/checks.hpp"
 #include "runtime/engine/step/announcements.hpp"
+#include "runtime/engine/step/dbt_extent.hpp"
 #include "runtime/engine/step/key_reports.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/model/access/param_origin.hpp"
@@ -140,6 +141,8 @@ public:
       written.insert(dataset.id());
       send_checks_of(dataset, outputs);
     }
+    // A partial build runs only some tests of the tables that it does not build.
+    keeps_other_checks_ = has_failed_ || extent_ == report_extent::partial;
     for (const auto& dataset : report_.reads)
       if (!written.contains(dataset.id()))
         send_checks_of(dataset, outputs);
@@ -181,6 +184,8 @@ public:
                         .run_id = run.run_id,
                         .has_failed = has_failed_};
     links.selector = table_selector(*mem_.run, links);
+    if (extent_ && (links.selector == 0 || extent_ == report_extent::partial))
+      links.selector = *extent_;
     if (mem_.run->is_call())
       links.driver_step_id = defining_step(mem_.run->loop->spec).step_id;
     send(out_, workflow_entity(run.workflow_id), std::move(links));
@@ -239,7 +244,7 @@ private:
                              .version_id = mem_.run->version_id(),
                              .time = ctx_.now},
                           .checks = std::move(checks),
-                          .has_failed = has_failed_};
+                          .has_failed = keeps_other_checks_};
     // Many partitions of one table each get all its checks.
     result_bytes_ += model::encode(results).size();
     if (result_bytes_ <= 2 * model::data_report::bytes_max)
@@ -253,6 +258,10 @@ private:
   outcome& out_;
   model::signal_values partition_ = partition_of_run(*mem_.run);
   bool is_production_ = model::environment_of(mem_.run->defining_workflow()).empty();
+  std::optional<std::uint64_t> extent_ = all_speak(protocol_6, ctx_) && !mem_.run->loop
+                                           ? dbt_extent(mem_.definition(), mem_.state.artifacts)
+                                           : std::nullopt;
+  bool keeps_other_checks_ = has_failed_;
   std::size_t result_bytes_ = 0;
 };
 

@@ -39,12 +39,16 @@ def lineage_of(manifest: Json, results: list[Json], naming: Naming) -> Lineage:
     return lineage
 
 
+def unselected_count(manifest: Json, results: list[Json]) -> int:
+    """The number of the project's tables that the invocation has not tried to build."""
+    return len({key for key, node in manifest.get("nodes", {}).items() if _has_table(node)} - {result["unique_id"] for result in results})
+
+
 class _Graph:
     def __init__(self, manifest: Json, naming: Naming) -> None:
         # If a source names the table of a seed or a model, the description of the later node counts.
         self.nodes: dict[str, Json] = manifest.get("sources", {}) | manifest.get("functions", {}) | manifest.get("nodes", {})
-        self.tables = {key: _dataset_of(node, naming) for key, node in self.nodes.items()
-                       if node.get("resource_type") in _TABLE_TYPES and node.get("config", {}).get("materialized") != "ephemeral"}
+        self.tables = {key: _dataset_of(node, naming) for key, node in self.nodes.items() if _has_table(node)}
 
     def tables_behind(self, keys: Iterable[str]) -> list[Dataset]:
         """A node without a table, such as an ephemeral model, stands for its parents."""
@@ -64,6 +68,10 @@ class _Graph:
             return [node["attached_node"]]
         source = re.search(r"source\('(.+?)', '(.+?)'\)", str((node.get("test_metadata") or {}).get("kwargs", {}).get("model")))
         return [parent for parent in _parents(node) if source and parent.endswith(f".{source[1]}.{source[2]}")] or [key]
+
+
+def _has_table(node: Json) -> bool:
+    return node.get("resource_type") in _TABLE_TYPES and node.get("config", {}).get("materialized") != "ephemeral"
 
 
 def _parents(node: Json) -> list[str]:

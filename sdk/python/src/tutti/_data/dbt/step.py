@@ -10,7 +10,7 @@ from typing import Any
 
 from tutti._data import external_id, stop
 from tutti._data.dbt import arguments, progress, run_results
-from tutti._data.dbt.lineage import lineage_of
+from tutti._data.dbt.lineage import lineage_of, unselected_count
 from tutti._data.dbt.program import Dbt
 from tutti._data.dbt.progress import Json
 from tutti._data.dbt.project import is_inside, needs_packages
@@ -131,7 +131,7 @@ def _publish(dbt: Dbt, settings: Mapping[str, Any], earlier: list[Json], restart
         report.data["connection"] = settings["connection"]
     manifest = dbt.manifest() if nodes else {}
     if nodes:
-        report.data["checks"] = []
+        report.data |= {"checks": [], "unselected_count": unselected_count(manifest, results)}
         report.lineage = lineage_of(manifest, results, dbt.naming(manifest))
     report.write()
     if nodes and document:
