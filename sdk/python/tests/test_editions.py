@@ -36,3 +36,11 @@ def test_a_misspelled_key_gets_a_warning(project):
     ("project: {name: a, edition: 2}", "tool.tutti.edition = 1", 1)])
 def test_the_project_file_has_the_default_edition(project, text, pyproject, number):
     assert edition_of(project(SOURCE, {"tutti.yaml": text, "pyproject.toml": pyproject}).function, {}) == EDITIONS[number]
+
+
+@pytest.mark.parametrize(("number", "stored"), [(1, "table:dwh/public.Orders"), (2, "table:dwh/orders")])
+def test_only_edition_2_ignores_the_spelling_of_a_table(project, number, stored):
+    name = "table:dwh/public.Orders"
+    source = f"def main(day: str = '1'):\n    tutti.wait_for({name!r})\n    tutti.announce({name!r})\n"
+    workflow = project(source, edition=number, start_on={name: ["day"]}).definition()["workflow"]
+    assert (list(workflow["start_on"][0]), str(workflow["steps"]).count(f"{{'name': {stored!r}")) == ([stored], 2)

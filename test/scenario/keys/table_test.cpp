@@ -172,6 +172,24 @@ TEST_CASE("a table that a later step announces has no event before that") {
   CHECK(w.signal(table_world::table).at("params").at("audited") == 1);
 }
 
+TEST_CASE("a run may omit a table of an earlier run, unless a workflow depends on it") {
+  table_world w;
+  const auto stale_count = [&] {
+    return engine::views::survey::stale_runs(w.reader(), {.focus = "workflow:wf"})
+      .value()
+      .at("runs")
+      .as_array()
+      .size();
+  };
+  w.load(1);
+  w.send_day("landed", 1);
+  w.pass(1);
+  w.done("a", 2);
+  CHECK(stale_count() == 0);
+  w.push_mart();
+  CHECK(stale_count() == 1);
+}
+
 TEST_CASE("a table expires entirely after its last write, unless a workflow depends on it") {
   for (const std::string_view use : {"", "start_on", "wait_for"}) {
     table_world w;

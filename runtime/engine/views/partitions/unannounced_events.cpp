@@ -4,6 +4,7 @@
 #include "runtime/engine/views/partitions/key_states.hpp"
 #include "runtime/engine/views/partitions/signal_links.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
+#include "runtime/model/signals/table_names.hpp"
 
 #include <algorithm>
 
@@ -35,6 +36,16 @@ run_input partition_of_output(const run_output& output, const model::partition_s
   if (partition.params.empty())
     partition.params = output.params;
   return partition;
+}
+
+/// A table that no workflow names, such as one for staging or for rejected rows. Not every run has
+/// to write it.
+bool is_incidental_table(reader& read, const std::string& signal) {
+  if (!model::is_table_signal(signal))
+    return false;
+  merged_scan users{read};
+  users.add_all(rows::facet_prefix(facet::signal, signal));
+  return !users.more();
 }
 
 void add_unannounced_causes(key_state& key, const key_state& earlier) {
@@ -171,6 +182,7 @@ void key_states::check_outputs(const key_state& state) {
       // Without a declaration, a param such as a load time looks like that of a partition.
       if ((scheme.dimensions.empty() && !is_omitted
            && outputs.is_announced_after(run, output.signal))
+          || (scheme.dimensions.empty() && is_incidental_table(read_, output.signal))
           || !may_announce(state.workflow_id, run.version_id, output.signal))
         continue;
       auto events
