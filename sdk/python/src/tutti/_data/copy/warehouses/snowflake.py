@@ -62,7 +62,7 @@ class SnowflakeTable(StagedTable):
         self.database.all_rows(f"CREATE TEMPORARY STAGE {quoted_name}")
         for path in uploads.parquet_files(rows):
             escaped = path.replace("\\", "\\\\").replace("'", "\\'")
-            self.database.all_rows(f"PUT 'file://{escaped}' @{quoted_name} AUTO_COMPRESS = FALSE OVERWRITE = TRUE")
+            self.database.all_rows(f"PUT 'file://{escaped}' @{quoted_name} AUTO_COMPRESS = FALSE")
         self.database.all_rows(f"COPY INTO {quoted_name} FROM @{quoted_name} FILE_FORMAT = (TYPE = PARQUET NULL_IF = ()) "
                                "MATCH_BY_COLUMN_NAME = CASE_INSENSITIVE")
 
