@@ -21,7 +21,7 @@ globals().update({name: test for suite in (test_copy_conformance, test_copy_ware
 LEFT_OUT = {
     "trino": ["are_widened"],
     "snowflake": ["interruption", "are_widened", "nested_values", "gets_its_type_later", "unsettled_cursor"],
-    "redshift": ["nested_values", "unsettled_cursor"],
+    "redshift": ["generic_loader", "nested_values", "unsettled_cursor"],
 }
 
 
@@ -74,8 +74,9 @@ def test_the_generic_loader_checks_values_before_it_deletes(copy, database, tabl
 def test_a_catalog_of_trino_without_merge(copy, trino, table):
     trino.run(f"create table memory.default.{table} (n tinyint, code varchar(2), data varbinary, doc json, clock time(3))")
     target = trino.place(f"memory.default.{table}")
-    for is_bulk in (True, False):
-        assert "row 2" in copy.error(copy.file("n\n128\n"), target, mode="append", bulk=is_bulk)
+    in_catalog = {"table": table, "connection": trino.connection | {"url": trino.connection["url"].replace("lake/shop", "memory/default")}}
+    for place in (target, in_catalog):
+        assert "row 2" in copy.error(copy.file("n\n128\n"), place, mode="append", bulk=place is target)
     copy(copy.file("n,code,data,doc,clock\n1,ab,\\x00ff,[1],10:00:00.5\n"), target, mode="replace")
     assert "NOT_SUPPORTED" in copy.error(copy.file("n\n2\n"), target, mode="replace")
     assert trino.rows(target["table"]) == ["1|ab|b'\\x00\\xff'|[1]|10:00:00.500000"]

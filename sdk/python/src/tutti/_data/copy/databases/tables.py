@@ -43,7 +43,8 @@ def open_target(database: Database, name: str, settings: Settings) -> Table:
     backend = database.backend
     has_choice = backend in ("trino", "snowflake", "bigquery", "databricks", "redshift")
     needs_bulk = (settings.newest or ((settings.where or settings.cursor) and not database.capabilities.transactions)
-                  or (backend == "bigquery" and settings.mode != "append") or (backend == "trino" and settings.new_columns == "add"))
+                  or (backend == "bigquery" and settings.mode != "append")
+                  or (backend == "trino" and (settings.new_columns == "add" or name.count(".") > 1)))
     if has_choice and not settings.bulk and not needs_bulk:
         if settings.bulk is None:
             print("the rows are inserted without a staging table; set copy.bulk for a faster load")
