@@ -18,6 +18,18 @@ _DEFAULT_PRECISION = 38
 
 def changes(rows: Rows, matched: list[Column], key: list[int], target: Target, conventions: Conventions, *, widens: bool) -> dict[int, Column]:
     """The new definitions, by the index in `rows`."""
+    found = _first_types(rows, matched, target, conventions)
+    narrow = [index for index, column in enumerate(matched) if widens and index not in key and _may_widen(column, rows, index)]
+    while narrow and (error := _first_error(conversion.convert(rows, matched, conventions=conventions, only=narrow))):
+        index = next((index for index in narrow if rows.columns[index].name == error.column), None)
+        if index is None:
+            raise error
+        found[index] = _widened(rows, index, matched[index], target, conventions, error)
+        narrow.remove(index)
+    return {index: dataclasses.replace(new, name=matched[index].name, not_null=matched[index].not_null) for index, new in found.items()}
+
+
+def _first_types(rows: Rows, matched: list[Column], target: Target, conventions: Conventions) -> dict[int, Column]:
     found = {}
     if untyped := [index for index, column in enumerate(matched) if column.is_untyped]:
         typed = target.prepare_new(conversion.convert(rows, conventions=conventions, only=untyped))
@@ -27,14 +39,7 @@ def changes(rows: Rows, matched: list[Column], key: list[int], target: Target, c
             elif new.type != "text":
                 warn("column_guessed", f'the column "{new.name}" stays text in {target.name}, although its new values have the type {new.type}; '
                                        "alter it, or set the type text in copy.columns")
-    narrow = [index for index, column in enumerate(matched) if widens and index not in key and _may_widen(column, rows, index)]
-    while narrow and (error := _first_error(conversion.convert(rows, matched, conventions=conventions, only=narrow))):
-        index = next((index for index in narrow if rows.columns[index].name == error.column), None)
-        if index is None:
-            raise error
-        found[index] = _widened(rows, index, matched[index], target, conventions, error)
-        narrow.remove(index)
-    return {index: dataclasses.replace(new, name=matched[index].name, not_null=matched[index].not_null) for index, new in found.items()}
+    return found
 
 
 def would_widen(plan: Plan, error: CellError) -> bool:
