@@ -4,6 +4,8 @@ import pytest
 
 import tutti
 from tutti._project.editions import EDITIONS, edition_of
+from tutti._project.layout import find_root
+from tutti._project.loader import load_workflows
 from tutti.errors import DefinitionWarning
 
 SOURCE = "def main(): tutti.shell('true')()\n"
@@ -44,3 +46,18 @@ def test_only_edition_2_ignores_the_spelling_of_a_table(project, number, stored)
     source = f"def main(day: str = '1'):\n    tutti.wait_for({name!r})\n    tutti.announce({name!r})\n"
     workflow = project(source, edition=number, start_on={name: ["day"]}).definition()["workflow"]
     assert (list(workflow["start_on"][0]), str(workflow["steps"]).count(f"{{'name': {stored!r}")) == ([stored], 2)
+
+
+@pytest.mark.parametrize(("name", "text", "is_root"), [
+    ("pyproject.toml", "[tool.tutti]\nedition = 2", True), ("tutti.yaml", "# Ours\nproject:\n  edition: 2", True),
+    ("pyproject.toml", "# tool.tutti.edition = 2", False), ("tutti.yaml", "project: {name: a}", False)])
+def test_a_directory_that_selects_an_edition_is_not_a_package(tmp_path, name, text, is_root):
+    (tmp_path / "__init__.py").touch()
+    (tmp_path / name).write_text(text)
+    assert (find_root(str(tmp_path / "__init__.py")) == str(tmp_path)) == is_root
+
+
+def test_a_sibling_import_in_a_package_is_explained(project):
+    project(SOURCE, {"jobs/__init__.py": "", "jobs/nearby.py": "", "jobs/flow.py": "import nearby"})
+    with pytest.raises(tutti.TuttiError, match=r"cannot import nearby, because .*__init__\.py"):
+        load_workflows("jobs/flow.py")

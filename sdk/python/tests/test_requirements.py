@@ -10,7 +10,7 @@ from harness import PATIENCE, Node
 from test_project import make_wheel
 
 import tutti
-from tutti._project.lock import Lock
+from tutti._project.lock import Lock, run_uv
 from tutti._project.requirements import complete_lock, required_python
 from tutti.errors import TuttiError
 
@@ -63,3 +63,30 @@ def test_the_pinned_version_narrows_a_lock(tmp_path, pin, required):
     (tmp_path / ".python-version").write_text(pin)
     with contextlib.nullcontext() if required else pytest.raises(TuttiError, match="selects Python"):
         assert required_python(complete_lock(Lock(b'requires-python = ">=3.11, <4"\n', "uv.lock", {}), str(tmp_path))) == required
+
+
+@pytest.mark.parametrize(("name", "text"), [
+    ("requirements.txt", "sqlite3\ntinydep"), ("requirements.txt", "tinydep @ file:///build/tinydep_1700000000000/work\r\n"),
+    ("requirements.txt", "tinydep==1.0\ntinydep>1; python_version > '3.90'"),
+    ("pyproject.toml", '[project]\nname = "p"\nversion = "0"\ndependencies = ["tutti-workflows", "tinydep>=1"]')])
+def test_declared_packages_are_resolved(tmp_path, name, text):
+    make_wheel(tmp_path / "wheels")
+    (tmp_path / "uv.toml").write_text('no-index = true\nfind-links = ["wheels"]')
+    (tmp_path / name).write_text(text)
+    lock = complete_lock(None, str(tmp_path))
+    assert lock.source == name and lock.content.count(b"[[packages]]") == 1 and b"tinydep-1.0" in lock.content
+
+
+def test_a_project_that_needs_only_tutti_keeps_the_active_environment(tmp_path):
+    (tmp_path / "pyproject.toml").write_text('[project]\nname = "p"\ndependencies = ["tutti_workflows>=0.4"]')
+    assert complete_lock(None, str(tmp_path)) is None
+
+
+def test_an_old_uv_gives_way_to_the_bundled_one(tmp_path, monkeypatch):
+    for name, script in {"uv": "echo \"unexpected argument '--format' found\" >&2; exit 2", "bundled": "echo lock"}.items():
+        (tmp_path / name).write_text(f"#!/bin/sh\n{script}")
+        (tmp_path / name).chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setenv("TUTTI_BUNDLED_UV", str(tmp_path / "bundled"))
+    monkeypatch.setattr(sys, "executable", str(tmp_path / "python"))
+    assert run_uv(str(tmp_path), "export") == b"lock\n"

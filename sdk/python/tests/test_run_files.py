@@ -434,3 +434,46 @@ def test_limits_cost_the_fullest_directory_and_the_largest_file():
     found |= {"data/large": Change("file", size=changes.BYTES_MAX), "data/small": Change("file", size=1)}
     assert changes.drop_excess({}, found) == ["images/*", "data/large"]
     assert {name: change.kind for name, change in found.items()} == {"images/*": "lost", "data/large": "lost", "data/small": "file"}
+
+
+def test_a_fallback_for_an_ignored_file_has_a_warning(node, project):
+    source = """
+import contextlib, sqlite3
+@tutti.step
+def load() -> list[bool]:
+    with contextlib.suppress(FileNotFoundError):
+        open("raw/a")
+    with contextlib.suppress(sqlite3.Error):
+        sqlite3.connect("db/a.db")
+    return [os.path.exists(name) for name in ("local.ini", "out", "empty/inner")]
+def main():
+    return load()
+"""
+    files = dict.fromkeys(["raw/a", "db/a.db", "local.ini", "out/old", "empty/inner/.gitkeep"], "")
+    run = node.start(project(source, files | {".gitignore": "*.ini\n*/"}, edition=2))
+    assert run.result(PATIENCE) == [False, False, True]
+    assert "misses db/, local.ini, raw/, because" in warnings_of(run)
+
+
+def test_a_late_subworkflow_follows_the_paths_in_a_text_file(node, project):
+    child = """
+import pathlib, tutti
+@tutti.step
+def follow():
+    return pathlib.Path(pathlib.Path("manifest").read_text()).read_text()
+@tutti.step
+def start():
+    return follow.submit()
+@tutti.workflow(edition=2, dynamic=True)
+def late_child():
+    return start().result()
+"""
+    source = STEPS + """
+def main():
+    from late import late_child
+    write("f")
+    write("manifest", os.path.abspath("f"))
+    return late_child()
+"""
+    run = node.start(project(source, {"late.py": child}, edition=2, dynamic=True))
+    assert (run.result(PATIENCE), warnings_of(run)) == ("x", "")

@@ -6,7 +6,7 @@ import contextlib
 import itertools
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from contextvars import ContextVar
-from typing import Any, Generic, Literal, NoReturn, TypeVar, cast
+from typing import Any, Generic, Literal, TypeVar, cast
 
 from tutti._api.active import dynamic_run, require_untraced
 from tutti._api.endings import Skip
@@ -58,8 +58,11 @@ class Future(Generic[T_co]):
         """A set of futures has the same order in a replay."""
         return self._number
 
-    def __reduce__(self) -> NoReturn:
-        raise TypeError("a Future is not a value; use its .result()")
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Inside a step, `.submit()` is a plain call, so the step can return its future."""
+        if type(self) is not Future or self._error is not None:
+            raise TypeError("a Future is not a value; use its .result()")
+        return Future, (), {"_value": self._value}
 
     def _wait(self, timeout: float | None) -> bool:
         return True

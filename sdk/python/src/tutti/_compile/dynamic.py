@@ -21,6 +21,7 @@ from tutti._compile.step_options import setting_param
 from tutti._compile.unrecorded_reads import unrecorded_reads
 from tutti._compile.workflow_options import DEFAULT_CONCURRENCY, one_or_many, signal_sources
 from tutti._project.editions import Edition
+from tutti._project.late_workflows import late_workflows
 from tutti._runtime.retries import exception_names
 from tutti._trace.accesses import definition_of
 from tutti._trace.expr import BUILTINS, Expr
@@ -119,7 +120,7 @@ def _resources_of(found: Any) -> Iterator[str]:
 
 def complete_driver(step: dict[str, Any], workflow: DeclaredWorkflow, code: CodeReferences) -> list[DeclaredWorkflow]:
     """Adds what the calls need from the push, and returns the subworkflows."""
-    found = reachable(workflow.function)
+    found = [*(named := reachable(workflow.function)), *late_workflows(named if code.runs_in_project else ())]
     settings = step["params"]["python"]["value"]
     settings["dynamic"] = {"type": "BOOLEAN", "value": True}
     if uses := {*one_or_many(workflow.settings.get("uses", [])), *(entry for value in found for entry in _resources_of(value))}:

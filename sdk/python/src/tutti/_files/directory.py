@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import glob
 import os
+import pathlib
 import shutil
 import stat
 from collections.abc import Iterator
@@ -76,6 +77,9 @@ class Directory:
             (shutil.copyfile if os.path.exists(path) else shutil.move)(copy, path)  # A workflow function may have the file open.
             shutil.rmtree(os.path.dirname(copy))
             os.chmod(path, 0o755 if change.is_executable else 0o644)
+            if change.text_root:
+                file = pathlib.Path(path)
+                file.write_bytes(file.read_bytes().replace(os.fsencode(change.text_root), os.fsencode(self.root)))
         self.accesses.relative.add(self.accesses.entry_of(name))
         self.settle(name, change)
 

@@ -1,4 +1,4 @@
-"""Notices that a glob or a listing misses files that Git ignores. Unlike `open`, it raises no error."""
+"""Notices that a glob, a listing, a test or a read misses files that Git ignores. The step may continue without them."""
 
 from __future__ import annotations
 
@@ -61,7 +61,10 @@ class Searches:
         _observers()[:] = [self]
 
     def note(self, event: str, args: tuple[Any, ...]) -> None:
-        if (pattern := searched_pattern(self._root, event, args)) and pattern not in self._patterns and len(self._patterns) < _PATTERNS_MAX:
+        self.note_pattern(searched_pattern(self._root, event, args))
+
+    def note_pattern(self, pattern: str) -> None:
+        if pattern and pattern not in self._patterns and len(self._patterns) < _PATTERNS_MAX:
             self._patterns.add(pattern)
             parts = pattern.split("/")
             self._missed.update(name for name in self._ignored if reaches(parts, name.split("/")) and self._is_absent(name))
@@ -74,6 +77,11 @@ class Searches:
         """The names that searches have missed. One that the step has created since is an output of a plain call."""
         _observers().clear()
         return list(filter(self._is_absent, self._missed))
+
+
+def note_missing_file(name: str) -> None:
+    for searches in _observers():
+        searches.note_pattern(glob.escape(name))
 
 
 @functools.cache  # An audit hook cannot be removed.

@@ -111,7 +111,7 @@ class StepFiles:
         """A plain call runs top-level code only once, before all steps."""
         assert self.directory
         paths = {name: f"{self.directory.root}/{name}" for name, change in self._all.items()
-                 if change.blob and not change.is_log and not name.endswith(("wal", "-shm", ".log"))}
+                 if change.blob and not change.is_log and not change.text_root and not name.endswith(("wal", "-shm", ".log"))}
         if names := [name for name, path in paths.items() if not os.path.exists(path) or os.path.getsize(path) < self._all[name].size]:
             warn("files_discarded", f"top-level code, which runs in each step, has reset {listed(names)} of an earlier step. Move it into a step")
 
@@ -138,7 +138,7 @@ class StepFiles:
         marks = self.directory.accesses.sought.marks()
         self.add({name: marks[name] for name in marks if name not in self._all and name[1:] not in changes and name[1:] not in self._all
                   and not self._secrets.occur_in(name.encode())})
-        if names := [name for name in read if self._all[name].names_directory and not self._all[name].is_log]:
+        if names := [name for name in read if (found := self._all[name]).names_directory and not found.is_log and not found.text_root]:
             warn("files_discarded", f"{listed(names)} has absolute paths into the working directory of an earlier step, which is deleted. "
                                     "Store relative paths, or keep this data outside the project")
         if not (changes := self._without_uncached(changes)):

@@ -12,6 +12,8 @@ from tutti._values.secrets import Secrets
 from tutti._values.store import BlobStore
 from tutti.errors import ApiError
 
+_TEXT_BYTES_MAX = 16 << 20
+
 
 def upload(changes: Changes, earlier: Changes, root: str, store: BlobStore, secrets: Secrets) -> dict[str, str]:
     """Completes the changes. Returns why each lost file is lost."""
@@ -28,6 +30,10 @@ def upload(changes: Changes, earlier: Changes, root: str, store: BlobStore, secr
     return losses
 
 
+def _is_text(data: bytes) -> bool:
+    return b"\0" not in data and data.decode(errors="replace").encode() == data
+
+
 def _stored(name: str, change: Change, root: str, store: BlobStore, secrets: Secrets) -> Change | str:
     if may_hold_credentials(name):
         return "the name suggests credentials"
@@ -41,6 +47,8 @@ def _stored(name: str, change: Change, root: str, store: BlobStore, secrets: Sec
                 return "the content has a secret of the step"
             change = change._replace(is_database=data[:16] == b"SQLite format 3\0" or data[8:12] == b"DUCK" or name.endswith((".wal", "-wal")),
                                      names_directory=data.find(os.fsencode(f"{root}/")) >= 0)
+            if change.names_directory and not change.is_log and len(data) <= _TEXT_BYTES_MAX and _is_text(data[:]):
+                change = change._replace(text_root=root)
     try:
         return change._replace(blob=store.put(copy))
     except ApiError as error:

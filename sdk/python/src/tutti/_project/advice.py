@@ -21,6 +21,7 @@ from tutti._compile.plan import plan_text
 from tutti._files import changes
 from tutti._project.archive import entry_name
 from tutti._project.env_file import parse_env_file
+from tutti._project.surroundings import has_files
 from tutti._project.text_files import read_text
 from tutti._project.variables import VARIABLES_MAX, find_env_file, looks_confidential, reason_to_skip
 from tutti._trace.frames import format_location, function_location, warn_at
@@ -99,7 +100,7 @@ def named_in_code(names: list[str], sources: Collection[str]) -> list[str]:
 
 def ignored_data_notice(root: str, ignored: Iterable[str], sources: Collection[str]) -> str:
     """The paths may be outputs of a plain call, so this is no warning."""
-    names = named_in_code([name for path in ignored if "/." not in f"/{(name := entry_name(path, root))}"], sources)
+    names = named_in_code([name for path in filter(has_files, ignored) if "/." not in f"/{(name := entry_name(path, root))}"], sources)
     return f"Left out by .gitignore: {changes.listed(names)}. If steps read one, add the line !NAME to .tuttiignore" if names else ""
 
 

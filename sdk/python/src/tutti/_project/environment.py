@@ -28,7 +28,7 @@ def _missing(locked: set[str], libraries: Mapping[str, str], root: str, source: 
     for name in unlocked:
         if not locked.isdisjoint(map(normalized, providers.get(name, ()))):
             continue
-        remedy = f"Add {{}} to {REQUIREMENTS}" if source == REQUIREMENTS else "Add it with `uv add {}`"
+        remedy = f"Add {{}} to {source}" if source in (REQUIREMENTS, "pyproject.toml") else "Add it with `uv add {}`"
         problem = (f"but the lock lacks its package. {remedy.format(providers[name][0])}" if name in providers else
                    "which is not in the bundle, and the lock has no package of this name. Steps fail unless a locked package provides it")
         warnings.append(f"{os.path.relpath(libraries[name], root)} imports {name}, {problem}")

@@ -35,7 +35,7 @@ from tutti._project.pickled import pickled_files, pickled_objects
 from tutti._project.relocation import relocate_paths
 from tutti._project.reporting import take_warnings
 from tutti._project.requirements import complete_lock
-from tutti._project.surroundings import searchable_names, start_directory
+from tutti._project.surroundings import empty_names, searchable_names, start_directory
 from tutti._project.workspace import Workspace, find_workspace, source_directory
 from tutti._runtime.runner import IMPORT_PATHS_FILE, NAMESPACES_FILE
 from tutti._trace.frames import function_location, is_user_file
@@ -235,7 +235,8 @@ class Bundler:
     def _surroundings(self, root: str, listed: ProjectFiles, sources: set[str]) -> dict[str, bytes]:
         """A deployment, which has listings, depends neither on the current directory nor on ignored files that its code does not name."""
         ignored = searchable_names(root, set(listed.git_ignored) - sources, sources)
-        lists = {EMPTY_DIRECTORIES_FILE: [entry_name(empty, root) for empty in listed.empty_directories],
+        empty = named_in_code(empty_names(root, listed.git_ignored), sources)
+        lists = {EMPTY_DIRECTORIES_FILE: [*(entry_name(path, root) for path in listed.empty_directories), *empty],
                  IGNORED_FILE: named_in_code(ignored, sources) if self._listings else ignored,
                  START_DIRECTORY_FILE: [] if self._listings else [start_directory(root)]}
         return {file: os.fsencode("\0".join(names)) for file, names in lists.items() if any(names)}

@@ -6,6 +6,7 @@ import importlib
 import importlib.util
 import os
 import sys
+from importlib.machinery import PathFinder
 from types import ModuleType
 
 from tutti._api.workflow import DeclaredWorkflow
@@ -26,7 +27,14 @@ def _import_file(path: str) -> ModuleType:
     directories = import_directories(root, path) + list(map(source_directory, workspace.siblings if workspace else ()))
     sys.path[:0] = directories
     sys.dont_write_bytecode = True
-    return importlib.import_module(module_name)
+    try:
+        return importlib.import_module(module_name)
+    except ModuleNotFoundError as error:
+        directory = os.path.dirname(os.path.abspath(path))
+        if directory in directories or not (error.name or "").isidentifier() or not PathFinder.find_spec(str(error.name), [directory]):
+            raise
+        raise TuttiError(f"cannot import {error.name}, because {os.path.join(directory, '__init__.py')} makes it part of a package. "
+                         "Remove that file, or use a relative import") from None
 
 
 def _global_workflows(module: ModuleType | None) -> list[DeclaredWorkflow]:

@@ -40,25 +40,27 @@ def script_metadata(path: str) -> str | None:
     return found.group() + "\n" if found else None
 
 
-def _find_uv() -> str | None:
+def _uv_programs() -> list[str]:
     """The user's own uv comes first, because it has written the lock. The tutti command names the bundled one in a variable."""
     candidates = ["uv", os.path.join(os.path.dirname(sys.executable), "uv"), os.environ.get("TUTTI_BUNDLED_UV", ""), "tutti-uv"]
     if (server := importlib.util.find_spec("tutti_server")) and server.origin:
         candidates.append(os.path.join(os.path.dirname(server.origin), "bin", "tutti-uv"))
-    return next(filter(None, map(shutil.which, candidates)), None)
+    return list(dict.fromkeys(filter(None, map(shutil.which, candidates))))
 
 
 def run_uv(directory: str, purpose: str, *arguments: str) -> bytes:
     """For a command that prints a lock."""
-    uv = _find_uv()
-    if uv is None:
+    if not (programs := _uv_programs()):
         raise TuttiError("the project's dependencies are exported with uv, which is not installed; see https://docs.astral.sh/uv/")
     excluded = [word for package in OWN_PACKAGES for word in ("--no-emit-package", package)]
-    done = subprocess.run([uv, *arguments, "--format", LOCK_NAME, "--no-header", *excluded], cwd=directory,
-                          stdin=subprocess.DEVNULL, capture_output=True, check=False)
-    if done.returncode != 0:
-        raise TuttiError(f"uv cannot {purpose}:\n{done.stderr.decode(errors='replace').strip()}")
-    return done.stdout
+    for uv in programs:
+        done = subprocess.run([uv, *arguments, "--format", LOCK_NAME, "--no-header", *excluded], cwd=directory,
+                              stdin=subprocess.DEVNULL, capture_output=True, check=False)
+        if done.returncode == 0:
+            return done.stdout
+        if b"'--format" not in done.stderr:  # Otherwise it predates the format. Other packages install uv as a dependency.
+            raise TuttiError(f"uv cannot {purpose}:\n{done.stderr.decode(errors='replace').strip()}")
+    raise TuttiError(f"{programs[0]} is too old to {purpose}; run `pip install --upgrade uv`")
 
 
 def _uv_export(root: str, *arguments: str) -> bytes:

@@ -1,7 +1,8 @@
-"""Turns requirements.txt and .python-version into the lock that nodes install."""
+"""Turns requirements.txt or pyproject.toml, and .python-version, into the lock that nodes install."""
 
 from __future__ import annotations
 
+import functools
 import importlib.metadata
 import json
 import os
@@ -9,18 +10,21 @@ import pathlib
 import re
 import sys
 import tempfile
+import urllib.parse
 
 from tutti._project.archive import entry_name
 from tutti._project.layout import has_project_file, repository_ancestors
 from tutti._project.lock import LOCK_NAME, OWN_PACKAGES, Lock, run_uv
 from tutti._project.text_files import read_text
-from tutti._project.workspace import normalized
+from tutti._project.workspace import find_workspace, normalized, project_table
 from tutti.errors import TuttiError
 
 REQUIREMENTS = "requirements.txt"
 _MINOR_MIN = 10
 # Steps run on Linux, but `pip freeze` lists the packages of a laptop without markers.
 _LAPTOP_PACKAGES = ("pywin32", "pypiwin32", "pywinpty", "windows-curses", "twisted-iocpsupport", "pyobjc", "pyobjc-core")
+# For a conda package, `pip freeze` lists the directory in which it was built.
+_CONDA_BUILD = re.compile(r"^([\w.-]+) @ file://(\S+_\d{10,}/work)\b", re.MULTILINE)
 _REQUIRES_PYTHON = re.compile(r"""^requires-python *= *["'](.*?)["'].*\n?""", re.MULTILINE)
 
 
@@ -67,29 +71,48 @@ def _installed_versions() -> str:
         if re.fullmatch(r"[a-z\d]+(-[a-z\d]+)* \d+(\.(post)?\d+)*", f"{name} {version}"))
 
 
+def _overrides(path: str) -> str:
+    """For the requirements that no node can install. The option --excludes needs a recent uv, and the project may pin an older one."""
+    text = read_text(path) if os.path.basename(path) == REQUIREMENTS else ""
+    standard = sorted(sys.stdlib_module_names.intersection(re.findall(r"(?m)^[a-z][\w.-]*", text)))
+    built = [name for name, source in _CONDA_BUILD.findall(text) if not os.path.exists(urllib.parse.unquote(source))]
+    excluded = (*OWN_PACKAGES, *_LAPTOP_PACKAGES, *standard)
+    return "\n".join([*(f"{name}; python_version < '3'" for name in excluded), *(name for name in built if name not in excluded)])
+
+
+def _declaring_file(root: str) -> str | None:
+    if path := find_file(root, REQUIREMENTS):
+        return path
+    declared = project_table(root).get("dependencies")
+    names = {normalized(re.split(r"[^\w.-]", str(entry))[0]) for entry in declared} if isinstance(declared, list) else set()
+    return os.path.join(root, "pyproject.toml") if names.difference(OWN_PACKAGES) and not find_workspace(root) else None
+
+
 def _resolve(path: str, root: str, version: str) -> Lock:
-    directory = os.path.dirname(path)
+    directory, source = os.path.split(path)
     with tempfile.TemporaryDirectory() as scratch:
         (output := pathlib.Path(scratch, LOCK_NAME)).write_text(_installed_versions(), encoding="utf-8")
-        # The option --excludes needs a recent uv, and the project may pin an older one.
-        overrides = "".join(f"{name}; python_version < '3'\n" for name in (*OWN_PACKAGES, *_LAPTOP_PACKAGES))
-        (excluded := pathlib.Path(scratch, "excluded.txt")).write_text(overrides, encoding="utf-8")
-        text = run_uv(directory, f"resolve {path} for Python {version}", "pip", "compile", REQUIREMENTS, "--universal", "--python", sys.executable,
-                      "--python-version", version, "--overrides", str(excluded), "--output-file", str(output)).decode()
+        (excluded := pathlib.Path(scratch, "excluded.txt")).write_text(_overrides(path), encoding="utf-8")
+        resolve = functools.partial(run_uv, directory, f"resolve {path} for Python {version}", "pip", "compile", source, "--python", sys.executable,
+                                    "--python-version", version, "--overrides", str(excluded), "--output-file", str(output))
+        try:
+            text = resolve("--universal").decode()
+        except TuttiError:  # That includes all systems and later Pythons, for which frozen versions can conflict.
+            text = resolve("--python-platform", "linux").decode()
 
     def from_root(match: re.Match[str]) -> str:
         return f"path = {json.dumps(entry_name(os.path.normpath(os.path.join(scratch, match[1])), root), ensure_ascii=False)}"
 
     # `-e .` is the project, which the bundle has. An editable package would point into one node's copy of the bundle.
     packages = re.split(r"(?m)^(?=\[\[packages)", re.sub(r'\bpath = "([^"]+)"', from_root, text).replace("editable = true", "editable = false"))
-    return Lock("".join(entry for entry in packages if f'path = "{entry_name(directory, root)}"' not in entry).encode(), REQUIREMENTS, {})
+    return Lock("".join(entry for entry in packages if f'path = "{entry_name(directory, root)}"' not in entry).encode(), source, {})
 
 
 def complete_lock(lock: Lock | None, root: str) -> Lock | None:
-    """A lock takes precedence over requirements.txt, which is resolved for the Python of this process unless the project pins another."""
+    """A lock takes precedence over requirements, which are resolved for the Python of this process unless the project pins another."""
     if lock:
         return _for_python(lock, version) if (version := pinned_python(root)) else lock
-    if not (path := find_file(root, REQUIREMENTS)):
+    if not (path := _declaring_file(root)):
         return None
     version = pinned_python(root) or f"3.{sys.version_info.minor}"
     return _for_python(_resolve(path, root, version), version)

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 import importlib
 import os
+import re
 import sys
 from collections.abc import Iterable
 from typing import Any
@@ -13,13 +15,26 @@ from tutti.errors import EncodingError
 # The module of objects that cannot be imported, such as those from notebook cells. The bundle has them as a pickle.
 PICKLED_MODULE = "tutti_pickled"
 
+_EDITION_SETTINGS = {"pyproject.toml": rb"\btool\.tutti\W+edition\b", "tutti.yaml": rb"^\W*project\b.*\bedition\W*:"}
+
 _named: dict[str, Any] = {}
+
+
+def _is_package(directory: str) -> bool:
+    """A directory that selects an edition is the root of a project, even with an `__init__.py`."""
+    if not os.path.isfile(os.path.join(directory, "__init__.py")):
+        return False
+    for name, pattern in _EDITION_SETTINGS.items():
+        with contextlib.suppress(OSError), open(os.path.join(directory, name), "rb") as file:
+            if re.search(pattern, re.sub(rb"#.*", b"", file.read()), re.DOTALL):
+                return False
+    return True
 
 
 def module_of_file(path: str) -> tuple[str, str]:
     """The directory that must be on `sys.path` to import a file, and the name of its module."""
     directory, name = os.path.split(os.path.splitext(os.path.abspath(path))[0])
-    while os.path.isfile(os.path.join(directory, "__init__.py")):
+    while _is_package(directory):
         directory, package = os.path.split(directory)
         name = package if name == "__init__" else f"{package}.{name}"
     return directory, name
