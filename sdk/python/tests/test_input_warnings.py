@@ -17,9 +17,9 @@ def main(directory: Path = OUT):
 RETURNED = """
 @tutti.step
 def write() -> Path:
-    for name in ("returned.csv", "left.csv"):
+    for name in ("returned.pem", "left.pem"):
         Path(name).write_text("x")
-    return Path("returned.csv")
+    return Path("returned.pem")
 @tutti.step
 def key(path: Path): return str(path)
 def main(): return key(write())
@@ -45,6 +45,7 @@ def test_a_cache_hit_names_what_its_key_lacks(node, project, dynamic):
 
 @BOTH_MODES
 def test_a_returned_file_is_not_lost(node, project, dynamic):
+    """Files with these names are not passed on."""
     run = node.start(project(RETURNED, dynamic=dynamic, edition=2))
-    assert run.result(PATIENCE) == "returned.csv"
-    assert ["left.csv" in str(run.warnings()), "returned.csv" in str(run.warnings())] == [True, False]
+    assert run.result(PATIENCE) == "returned.pem"
+    assert ["left.pem" in str(run.warnings()), "returned.pem" in str(run.warnings())] == [True, False]
