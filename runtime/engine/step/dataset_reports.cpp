@@ -17,6 +17,8 @@
 #include "runtime/model/signals/signal_flaws.hpp"
 #include "runtime/model/signals/table_names.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cctype>
 #include <set>

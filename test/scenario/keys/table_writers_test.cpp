@@ -40,6 +40,19 @@ public:
     pass(1);
   }
 
+  void fail_build(const std::string& outputs) {
+    const auto step = engine::step_entity("wf", start(), 1, "a");
+    begins("a");
+    engine::job_update failure;
+    failure.step_uuid = jobs.at(to_string(step)).step_uuid;
+    failure.time = now;
+    failure.phase = engine::job_update::phase_type::ended;
+    failure.exit_code = 1;
+    failure.outputs_json = outputs;
+    post_news(step, engine::make_message(std::move(failure)));
+    settle();
+  }
+
   std::string health(const std::string& table) const {
     const auto entry = engine::views::survey::data_catalog_entry(reader(), "dataset:db/" + table,
                                                                  now);
@@ -104,6 +117,27 @@ TEST_CASE("a table that is written without a connection is explained with its st
   w.build(dbt_world::report("x", 0, {}, ""));
   CHECK(engine::views::unwritten_table_text(w.reader(), "table:dwh/x")
           .starts_with("step [a] of workflow [wf] writes [x] without a connection"));
+}
+
+TEST_CASE("a failed build announces nothing, and its consumers name the step") {
+  dbt_world w;
+  w.push(one_job("retry: {errors: 0}"));
+  w.push("start_on: {'table:dwh/x': all}\n" + one_noop(), {.workflow = "mart"});
+  w.fail_build(dbt_world::report("x"));
+  CHECK(w.instances("mart") == 0);
+  CHECK(w.explains("mart", "step [a] of workflow [wf] writes it"));
+}
+
+TEST_CASE("a push warns if its input is also written through another connection") {
+  dbt_world w;
+  w.push_build("x");
+  w.build(dbt_world::report("x"));
+  model::workflow consumer;
+  consumer.signal_triggers.emplace().emplace_back().definitions.emplace().append("table:dwh/x");
+  CHECK(engine::views::unwritten_table_warnings(w.reader(), consumer).empty());
+  w.push(one_job(), {.workflow = "other"});
+  w.done("a", {w.start("other"), 0, "other"}, dbt_world::report("x", 0, {}, "bi/"));
+  CHECK(engine::views::unwritten_table_warnings(w.reader(), consumer).size() == 1);
 }
 
 } // namespace tutti::scenario

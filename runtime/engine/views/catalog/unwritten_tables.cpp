@@ -95,13 +95,14 @@ std::string writing_step_text(const std::string& workflow_id, const dataset_link
   return fmt::format("step [{}] of workflow [{}]", link.step_id, model::plain_name(workflow_id));
 }
 
-std::string failed_write_text(survey::reader& read, const std::string& table) {
+std::string unannounced_write_text(survey::reader& read, const std::string& table) {
   auto is_incomplete = false;
   for (const auto& id : survey::data_links{read}.workflows_of(facet::table, table, is_incomplete))
     for (const auto& link : read.datasets(id))
-      if (link.writes && link.dataset.table == table && link.time == 0)
-        return fmt::format("[{}] is announced when {} succeeds; so far it has failed",
-                           model::plain_name(table), writing_step_text(id, link));
+      if (link.writes && link.dataset.table == table)
+        return fmt::format(
+          "[{}] has no event yet; {} writes it, and announces it only if it succeeds",
+          model::plain_name(table), writing_step_text(id, link));
   return {};
 }
 
@@ -170,7 +171,7 @@ std::string unwritten_table_text(const shard_reader& from, const std::string& si
     return nearest.empty()
              ? nearest
              : fmt::format("signal [{}] has no events; the table is named [{}]", name, nearest);
-  for (const auto explain : {failed_write_text, unconnected_write_text})
+  for (const auto explain : {unannounced_write_text, unconnected_write_text})
     if (auto cause = explain(read, signal); !cause.empty())
       return cause;
   return fmt::format(
