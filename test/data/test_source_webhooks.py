@@ -3,6 +3,7 @@
 import datetime as dt
 import hashlib
 import hmac
+import datetime as dt
 import json
 import random
 import time
@@ -226,6 +227,24 @@ def test_the_server_and_the_host_match_patterns_alike(node, seed):
     source = webhook(node, f"hooks.pattern{seed}", format="s3", pattern=pattern)
     assert post(source, {"Records": [s3_record(key) for key in keys]}).json["accepted"] == len(expected)
     assert [{name: value for name, value in event.items() if name in expected[0]} for event in source.events(len(expected))] == expected[-20:]
+
+
+@pytest.mark.parametrize(("layout", "written"), [("%d%m%Y", "%Y-%m-%d"), ("%d%b%y", "%Y-%m-%d"), ("%Y/%m/%d/%H", "%Y-%m-%dT%H"), ("%m.%Y", "%Y-%m")])
+def test_the_server_and_the_host_read_the_dates_that_strftime_writes(node, layout, written):
+    pattern = f"*{{at:{layout}}}.csv"
+    times = [dt.datetime(1999, 1, 5, tzinfo=dt.UTC) + dt.timedelta(hours=9511 * count) for count in range(12)]
+    keys = [f"v1{time.strftime(layout).upper()}.csv" for time in times] + ["latest.csv"]
+    expected = [time.strftime(written) for time in times]
+    assert [Pattern(pattern).match(key) for key in keys] == [{"at": value} for value in expected] + [None]
+    source = webhook(node, f"hooks.date{layout.encode().hex()}", format="s3", pattern=pattern)
+    assert post(source, {"Records": [s3_record(key) for key in keys]}).json["accepted"] == len(times)
+    assert [event["at"] for event in source.events(len(times))] == expected
+
+
+@pytest.mark.parametrize("layout", ["", "%d%m", "%Y%m%H", "%Y%m%b", "%Y%m%e", "%Y%m%", "%Y*%m"])
+def test_a_bad_date_format_is_rejected(node, layout):
+    source = node.file(f'source: {{signal: bad, files: {{path: /in, pattern: "{{day:{layout}}}"}}}}')
+    assert "is not a date format" in node.tutti("push", source, code=4).stderr
 
 
 def test_minio_notifies_a_webhook(node, tmp_path):

@@ -6,6 +6,9 @@
 #include "runtime/model/step_types/setting_protocol.hpp"
 #include "runtime/params/typed_reference.hpp"
 
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+
 #include <algorithm>
 
 namespace tutti::engine {
@@ -69,6 +72,23 @@ bool uses_new_windows(const message& request) {
          && std::ranges::any_of(*push->request.workflow.signal_triggers, has_new_input_mapping);
 }
 
+/// As in `{day:%d%m%Y}`.
+bool uses_date_layout(const message& request) {
+  const auto* put = request.get_if<put_source>();
+  if (!put)
+    return false;
+  boost::system::error_code ignored;
+  const auto settings = boost::json::parse(put->definition.settings, ignored);
+  for (const auto* name : {"pattern", "exclude"}) {
+    const auto* value = settings.is_object() ? settings.get_object().if_contains(name) : nullptr;
+    const auto text = value ? boost::json::serialize(*value) : std::string{};
+    for (auto at = text.find('{'); at != std::string::npos; at = text.find('{', at + 1))
+      if (text.find('%', at) < text.find('}', at))
+        return true;
+  }
+  return false;
+}
+
 /// The protocol that the fields of a message require. A field that the previous release must not
 /// ignore is listed here until the next release.
 std::uint64_t protocol_of_content(const message& request) {
@@ -106,8 +126,8 @@ std::uint64_t protocol_of_content(const message& request) {
 } // namespace
 
 std::uint64_t protocol_of(const message& x) {
-  return std::max(
-    {traits_of(x).protocol, protocol_of_content(x), uses_new_windows(x) ? protocol_6 : 1});
+  return std::max({traits_of(x).protocol, protocol_of_content(x),
+                   uses_new_windows(x) || uses_date_layout(x) ? protocol_6 : 1});
 }
 
 } // namespace tutti::engine

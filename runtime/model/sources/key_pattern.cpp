@@ -1,11 +1,25 @@
 #include "runtime/model/sources/key_pattern.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/model/sources/date_layout.hpp"
 
 #include <algorithm>
 #include <array>
 
 namespace tutti::model {
+
+namespace {
+
+std::string_view name_of_placeholder(std::string_view text) {
+  return text.substr(0, text.find(':'));
+}
+
+std::optional<std::string_view> layout_of_placeholder(std::string_view text) {
+  const auto colon = text.find(':');
+  return colon == std::string_view::npos ? std::nullopt : std::optional{text.substr(colon + 1)};
+}
+
+} // namespace
 
 result<key_pattern> key_pattern::parse(std::string_view text) {
   constexpr std::size_t parts_max = 32;
@@ -35,7 +49,8 @@ result<key_pattern> key_pattern::parse(std::string_view text) {
   return out;
 }
 
-status key_pattern::add_placeholder(std::string_view name) {
+status key_pattern::add_placeholder(std::string_view text) {
+  const auto name = name_of_placeholder(text);
   constexpr std::array<std::string_view, 5> reserved{"bucket", "key", "path", "size", "etag"};
   const auto is_name_character = [](char c) {
     return is_digit(c) || c == '_' || (lower(c) >= 'a' && lower(c) <= 'z');
@@ -47,9 +62,11 @@ status key_pattern::add_placeholder(std::string_view name) {
   if (std::count(reserved.begin(), reserved.end(), name) > 0)
     return bad_request(shown + " is the name of a built-in param; choose another name");
   for (const auto& earlier : parts_)
-    if (earlier.kind == part_kind::placeholder && earlier.text == name)
+    if (earlier.kind == part_kind::placeholder && name_of_placeholder(earlier.text) == name)
       return bad_request(shown + " occurs twice; write * for one of them");
-  parts_.push_back({part_kind::placeholder, std::string{name}});
+  if (const auto layout = layout_of_placeholder(text))
+    TUTTI_TRY(check_date_layout(*layout));
+  parts_.push_back({part_kind::placeholder, std::string{text}});
   return unit{};
 }
 
@@ -60,6 +77,11 @@ std::optional<std::size_t> key_pattern::longest_match(const part& one, std::stri
     const auto end = start + one.text.size();
     return key.substr(start).starts_with(one.text) && is_end[end] ? std::optional{end}
                                                                   : std::nullopt;
+  }
+  if (const auto layout = layout_of_placeholder(one.text)) {
+    const auto date = key.substr(start, width_of_date_layout(*layout));
+    const auto end = start + date.size();
+    return is_end[end] && read_date_layout(*layout, date) ? std::optional{end} : std::nullopt;
   }
   const auto crosses_slashes = one.kind == part_kind::anything
                                || one.kind == part_kind::directories;
@@ -84,8 +106,12 @@ std::optional<key_pattern::captures> key_pattern::match(std::string_view key) co
     const auto end = longest_match(parts_[i], key, at, matches[i + 1]);
     if (!end)
       return std::nullopt;
-    if (parts_[i].kind == part_kind::placeholder)
-      out.emplace_back(parts_[i].text, key.substr(at, *end - at));
+    if (parts_[i].kind == part_kind::placeholder) {
+      const std::string value{key.substr(at, *end - at)};
+      const auto layout = layout_of_placeholder(parts_[i].text);
+      out.emplace_back(name_of_placeholder(parts_[i].text),
+                       layout ? read_date_layout(*layout, value).value_or(value) : value);
+    }
     at = *end;
   }
   return out;

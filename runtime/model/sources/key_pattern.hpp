@@ -25,7 +25,7 @@ public:
 private:
   enum class part_kind : std::uint8_t {
     literal,
-    placeholder, ///< `{name}`: at least one character, and no slash
+    placeholder, ///< `{name}`: at least one character, and no slash; or `{name:%d%m%Y}`
     star,        ///< `*`: no slash
     anything,    ///< `**`
     directories, ///< `**/`: any number of directories, also none
@@ -33,7 +33,7 @@ private:
 
   struct part {
     part_kind kind = part_kind::literal;
-    std::string text{}; ///< of a literal, or the name of a placeholder
+    std::string text{}; ///< of a literal, or between the braces of a placeholder
   };
 
   /// The largest end of a match of `one` from `start` for which `is_end` is true.
@@ -41,7 +41,7 @@ private:
                                                   std::size_t start,
                                                   const std::vector<bool>& is_end);
 
-  status add_placeholder(std::string_view name);
+  status add_placeholder(std::string_view text);
 
   std::vector<part> parts_;
 };
