@@ -80,7 +80,8 @@ result<rollup_member> rollup::member_of(const model::signal_values& params) cons
     if (!value)
       return bad_request(fmt::format("it lacks the param [{}]", window_param_));
     const auto start = periods_ ? periods_->parse(model::key_text(*value)) : error{};
-    if (!periods_ || (!start && !is_declared_))
+    const auto may_be_hour = model::leading_day(model::key_text(*value)).has_value();
+    if (!periods_ || (!start && !is_declared_ && may_be_hour))
       return undeclared_period(window_param_);
     if (!start)
       return bad_request(fmt::format("its param [{}] {}", window_param_, start.error().message));

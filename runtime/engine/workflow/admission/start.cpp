@@ -7,6 +7,7 @@
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/start/build.hpp"
 #include "runtime/engine/start/calendar_coverage.hpp"
+#include "runtime/engine/start/date_key_check.hpp"
 #include "runtime/engine/start/single_step_run.hpp"
 #include "runtime/engine/state/backfill.hpp"
 #include "runtime/engine/state/call_turn.hpp"
@@ -166,6 +167,8 @@ status run_admission::create_instance(const start_run& x, std::int64_t version,
   auto good = origin.trial && origin.trial->inputs
                 ? evaluate_single_step_run(*spec, in, *origin.trial->inputs, ctx_)
                 : evaluate_run(*spec, in, ctx_);
+  if (good)
+    good = check_date_key(*spec, definition->workflow);
   if (good)
     good = check_calendar_coverage(*spec, scheduled, ctx_.now);
   TUTTI_TRY(good ? bundles_.require_uploads(*spec, definition->workflow) : unit{});
