@@ -110,4 +110,40 @@ TEST_CASE(
   CHECK(batches.files_of_backfill(2, 2) == "17");
 }
 
+TEST_CASE("a backfill does not replace the ID of a delivery with the default") {
+  loader_world w{"file: batch-17"};
+  w.land(1, "batch-17");
+  w.land(2, "batch-18");
+  CHECK(w.rejects(2, "has [batch-18]", "again"));
+  w.land(4, "x");
+  CHECK(w.files_of_backfill(1, 4) == "batch-17 batch-18 x");
+}
+
+TEST_CASE("a default file that several dates have had does not replace the file of another") {
+  loader_world w{"file: a.csv"};
+  for (const auto day : {1, 2, 3})
+    w.land(day, day == 3 ? "b.csv" : "a.csv");
+  CHECK(w.files_of_backfill(1, 3) == "a.csv a.csv b.csv");
+}
+
+TEST_CASE("a default selects one of the parts that most dates have") {
+  for (const std::string part : {"store-1", "orders.csv"}) {
+    loader_world w{"file: " + part};
+    for (const auto day : {1, 2, 3})
+      w.land(day, "other-" + part);
+    w.land(1, part);
+    w.land(2, part);
+    CHECK(w.plan(2, 3, "again").warnings.at(0).starts_with("2023-01-03 runs with the default"));
+    CHECK(w.files_of_backfill(2, 3) == fmt::format("{0} {0}", part));
+  }
+}
+
+TEST_CASE("a backfill runs a window of weeks once for each week") {
+  keyed_world w;
+  w.push("start_on: {raw: {day: {within: $week, so_far: true}}}\n" + one_noop());
+  w.backfill(4, 16);
+  CHECK(w.instances() == 3);
+  CHECK(w.planned(2, 23) == "done done done missing");
+}
+
 } // namespace tutti::scenario

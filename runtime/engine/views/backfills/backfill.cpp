@@ -3,10 +3,14 @@
 #include "runtime/base/not_found.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/engine/keys/expected_times.hpp"
+#include "runtime/engine/start/key_params.hpp"
 #include "runtime/engine/views/backfills/backfill_keys.hpp"
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/model/signals/input_mapping.hpp"
+#include "runtime/model/signals/signal_keys.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace tutti::engine::views {
 
@@ -37,11 +41,30 @@ result<key_selection> select_backfill_keys(backfill_request& request,
   return selection;
 }
 
+/// The period whose dates all have one key. A plain `within` keeps a run for each date, as
+/// released.
+std::optional<model::period_unit> backfill_period_of(const model::workflow& definition) {
+  const auto keys = long_window_keys(definition);
+  const auto is_window_alone = [](const model::signal_trigger& trigger) {
+    return model::sliding_key_of(trigger) && !model::date_key_of(trigger);
+  };
+  if (keys.size() != 1 || definition.time_triggers
+      || !std::ranges::all_of(*definition.signal_triggers, is_window_alone))
+    return std::nullopt;
+  return keys.begin()->second;
+}
+
 status add_backfill_page(backfill_plan& plan, recorded_keys& recorded, const key_source& source) {
   const key_cursor after{.run_ts = plan.asked.after, .trigger = backfill_key_max};
   auto keys = TUTTI_TRY(expected_keys::open(source, plan.selection, after));
+  const auto period = backfill_period_of(source.definition);
+  // The RUN_TS of a day has that date in UTC.
+  auto previous_day = plan.asked.after / 86'400'000;
   for (auto& slots = plan.slots;;) {
     auto key = TUTTI_TRY(keys.next());
+    if (key && period
+        && model::window_of_day(*period, key->day).first <= std::exchange(previous_day, key->day))
+      continue;
     const auto can_run = TUTTI_TRY(key ? recorded.apply(keys, *key) : result<bool>{true});
     if (!can_run)
       continue;

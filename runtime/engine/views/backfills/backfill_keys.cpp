@@ -19,6 +19,8 @@ namespace {
 
 constexpr time_ms recorded_day_ms = 86'400'000;
 constexpr int records_of_date_max = 1000;
+constexpr int recent_records_max = 10'000;
+constexpr std::size_t delivery_dates_min = 3;
 
 std::string recorded_value(const key_record& record, const std::string& name) {
   const auto* value = record.key.values.find(name);
@@ -27,22 +29,6 @@ std::string recorded_value(const key_record& record, const std::string& name) {
 
 bool is_done_or_busy(const key_record& record) {
   return record.is_busy() || (record.last && record.last->state == time_state::succeeded);
-}
-
-/// Whether the recent events of several dates have had that value.
-result<bool> is_recurring_value(const row_reader& reader, const std::string& workflow_id,
-                                const std::string& name, const std::string& value) {
-  std::set<time_ms> dates;
-  auto left = 10 * records_of_date_max;
-  const auto visit = [&](std::string_view, const key_record& record) {
-    if (record.has_offers() && recorded_value(record, name) == value)
-      dates.insert(record.key.time);
-    return dates.size() < 2 && --left > 0;
-  };
-  const auto prefix = rows::key_prefix(workflow_id, key_row::record);
-  TUTTI_TRY(scan_rows_back<key_record>(reader, prefix,
-                                       prefix + work_key{.kind = key_kind::sequence}.id(), visit));
-  return dates.size() > 1;
 }
 
 } // namespace
@@ -54,18 +40,7 @@ recorded_keys::recorded_keys(const shard_reader& from, const model::workflow& de
     plan_(plan),
     id_(plan.workflow.workflow_id),
     rows_(from.of(workflow_entity(id_))),
-    names_(defaulted_keys(definition, plan.asked.run_params)) {
-  // Such a default names a part of every date, like a store, even if it is a number or a path.
-  const auto has_recurring_default = [&](const std::string& name) {
-    const auto value = default_of_key(definition, plan.asked.run_params, name, 0).value_or("");
-    if (value.empty())
-      return false;
-    const auto recurs = is_recurring_value(rows_, id_, name, value);
-    return recurs && *recurs;
-  };
-  if (std::ranges::all_of(names_, has_recurring_default))
-    names_.clear();
-}
+    names_(defaulted_keys(definition, plan.asked.run_params)) {}
 
 result<bool> recorded_keys::apply(expected_keys& keys, backfill_slot& slot) {
   // The sweep of a large backfill owns its times before it has listed them.
@@ -73,7 +48,7 @@ result<bool> recorded_keys::apply(expected_keys& keys, backfill_slot& slot) {
   if (names_.empty() || (!slot.missing() && !is_unlisted))
     return true;
   auto records = TUTTI_TRY(records_of(slot.day));
-  const auto names = keys_from_events(slot, slot.day, records);
+  const auto names = TUTTI_TRY(keys_from_events(slot, records));
   if (names.empty())
     return true;
   if (records.empty()) {
@@ -136,32 +111,82 @@ result<bool> recorded_keys::is_withdrawn(const key_record& record) const {
   return false;
 }
 
+result<recorded_keys::key_role> recorded_keys::role_of(const std::string& name) {
+  if (const auto known = roles_.find(name); known != roles_.end())
+    return known->second;
+  std::map<std::string, std::size_t> date_counts;
+  std::map<time_ms, std::set<std::string>> dates;
+  std::size_t count_max = 0;
+  std::size_t default_count = 0;
+  auto left = recent_records_max;
+  const auto visit = [&](std::string_view, const key_record& record) {
+    const auto value = recorded_value(record, name);
+    if (record.has_offers() && dates[record.key.time].insert(value).second) {
+      count_max = std::max(count_max, ++date_counts[value]);
+      if (value
+          == default_of_key(definition_, plan_.asked.run_params, name,
+                            record.key.time / recorded_day_ms))
+        ++default_count;
+    }
+    return --left > 0;
+  };
+  const auto prefix = rows::key_prefix(id_, key_row::record);
+  TUTTI_TRY(scan_rows_back<key_record>(rows_, prefix,
+                                       prefix + work_key{.kind = key_kind::sequence}.id(), visit));
+  const auto divided_count = static_cast<std::size_t>(
+    std::ranges::count_if(dates, [](const auto& date) { return date.second.size() > 1; }));
+  const auto is_usual = [&](std::size_t count) { return count > 1 && 2 * count > dates.size(); };
+  // A second file of a date is a correction, unless most dates have several.
+  const auto has_files = !date_counts.empty() && is_file_name(date_counts.begin()->first);
+  auto& role = roles_[name];
+  if (has_files ? default_count > 1 && is_usual(divided_count)
+                : is_usual(count_max) || (default_count > 1 && divided_count > 0))
+    role = key_role::part;
+  else if (count_max == 1 && dates.size() >= delivery_dates_min)
+    role = key_role::delivery;
+  return role;
+}
+
 /// Also removes the records of other parts than the defaults select.
-std::vector<std::string> recorded_keys::keys_from_events(const backfill_slot& slot,
-                                                         std::int64_t day,
-                                                         std::vector<key_record>& records) {
+result<std::vector<std::string>> recorded_keys::keys_from_events(const backfill_slot& slot,
+                                                                 std::vector<key_record>& records) {
   std::vector<std::string> names;
   for (const auto& name : names_) {
-    const auto planned = default_of_key(definition_, plan_.asked.run_params, name, day);
+    const auto planned = default_of_key(definition_, plan_.asked.run_params, name, slot.day);
     const auto is_fixed
-      = planned && planned == default_of_key(definition_, plan_.asked.run_params, name, day + 1);
+      = planned
+        && planned == default_of_key(definition_, plan_.asked.run_params, name, slot.day + 1);
     // A pattern covers all files of its date.
     if (!is_fixed && (records.empty() || (planned && planned->find('*') != std::string::npos)))
       continue;
-    const auto first = records.empty() ? std::string{} : recorded_value(records.front(), name);
-    if (is_file_name(first) || (planned && (planned->empty() || is_file_name(*planned)))) {
+    const auto role = TUTTI_TRY(planned == "" ? result<key_role>{key_role::delivery}
+                                              : role_of(name));
+    const auto is_file = is_file_name(planned.value_or(""))
+                         || (!records.empty()
+                             && is_file_name(recorded_value(records.front(), name)));
+    if (role == key_role::delivery || (role == key_role::unknown && is_file))
       names.push_back(name);
-      continue;
-    }
-    std::erase_if(records, [&](const auto& record) {
-      return planned && recorded_value(record, name) != *planned;
-    });
-    // A number may name a delivery as well as a part.
-    if (planned && records.empty() && !first.empty() && digits_at(first, 0) == first.size())
-      refuse(slot, name,
-             fmt::format("that date has [{}], but the default is [{}]", first, *planned));
+    else if (planned)
+      select_part(slot, name, *planned, records);
   }
   return names;
+}
+
+void recorded_keys::select_part(const backfill_slot& slot, const std::string& name,
+                                const std::string& planned, std::vector<key_record>& records) {
+  const auto other = records.empty() ? std::string{} : recorded_value(records.front(), name);
+  std::erase_if(records,
+                [&](const auto& record) { return recorded_value(record, name) != planned; });
+  if (other.empty() || !records.empty())
+    return;
+  // Until the events show what the key is, a numbered value may name a delivery.
+  if (roles_.at(name) == key_role::unknown
+      && std::ranges::any_of(other, [](char c) { return is_digit(c); }))
+    refuse(slot, name, fmt::format("that date has [{}], but the default is [{}]", other, planned));
+  else if (other_part_warning_.empty())
+    other_part_warning_ = fmt::format("{0} runs with the default {1}={2}, although its event has "
+                                      "{1}={3}; select a value with -p {1}=VALUE",
+                                      slot.time.label, name, planned, other);
 }
 
 status recorded_keys::take_params(backfill_slot& slot, const key_record& record,
@@ -212,6 +237,8 @@ void recorded_keys::finish() {
     plan_.warnings.push_back(fmt::format(
       "{}{} is skipped, because it has no event that sets [{}]", skipped_.front(),
       skipped_.size() > 1 ? fmt::format(" (and {} more)", skipped_.size() - 1) : "", skipped_key_));
+  if (!other_part_warning_.empty())
+    plan_.warnings.push_back(other_part_warning_);
   if (plan_.refusal)
     plan_.warnings.push_back(plan_.refusal->message);
 }

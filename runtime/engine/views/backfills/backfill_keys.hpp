@@ -2,11 +2,13 @@
 
 #include "runtime/engine/views/backfills/backfill.hpp"
 
+#include <map>
+
 namespace tutti::engine::views {
 
 /// Gives the dates of a backfill the keys of `start_on` that their recorded events have. That
-/// applies to a key without a default, and to a path. Any other default selects a part of each
-/// date.
+/// applies to a key without a default, to a path, and to a key whose values never recur. Any other
+/// default selects a part of each date.
 class recorded_keys {
 public:
   recorded_keys(const shard_reader& from, const model::workflow& definition, backfill_plan& plan);
@@ -18,10 +20,20 @@ public:
   void finish();
 
 private:
+  /// What the recent events of a key show about its values.
+  enum class key_role : std::uint8_t {
+    unknown,
+    part,
+    delivery
+  };
+
+  result<key_role> role_of(const std::string& name);
+  void select_part(const backfill_slot& slot, const std::string& name, const std::string& planned,
+                   std::vector<key_record>& records);
   result<std::vector<key_record>> records_of(std::int64_t day) const;
   result<bool> is_withdrawn(const key_record& record) const;
-  std::vector<std::string> keys_from_events(const backfill_slot& slot, std::int64_t day,
-                                            std::vector<key_record>& records);
+  result<std::vector<std::string>> keys_from_events(const backfill_slot& slot,
+                                                    std::vector<key_record>& records);
   status take_params(backfill_slot& slot, const key_record& record,
                      const std::vector<std::string>& names);
   void refuse(const backfill_slot& slot, const std::string& name, const std::string& cause);
@@ -34,6 +46,8 @@ private:
   std::vector<std::string> names_; ///< the keys that the request does not set
   std::vector<std::string> skipped_;
   std::string skipped_key_;
+  std::map<std::string, key_role> roles_;
+  std::string other_part_warning_;
 };
 
 } // namespace tutti::engine::views
