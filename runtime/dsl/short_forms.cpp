@@ -7,11 +7,10 @@
 #include "runtime/cron/wall_time.hpp"
 #include "runtime/dsl/inference/util_calls.hpp"
 #include "runtime/dsl/near_keys.hpp"
+#include "runtime/dsl/signals/awaited_window.hpp"
 #include "runtime/dsl/yaml_json.hpp"
 #include "runtime/model/durations.hpp"
 #include "runtime/model/json.hpp"
-#include "runtime/model/signals/signal_keys.hpp"
-#include "runtime/model/signals/window_reader.hpp"
 #include "runtime/model/time_trigger_date.hpp"
 
 #include <boost/json/value.hpp>
@@ -313,27 +312,45 @@ json::value signal_condition(const param_key& key, const entry& item, const path
                       {"operator", compares ? value.key.text : "="}};
 }
 
+/// The params of one event, or of each day of a window.
+std::vector<json::object> signal_params(const entry& signal, const path& where,
+                                        const form_context& ctx, bool waits) {
+  const path named{where, signal.key.text};
+  std::vector<json::object> events(1);
+  for (const auto& item : signal.value.entries) {
+    const path here{named, item.key.text};
+    const auto key = parse_param_key(item.key, here, ctx.in.out);
+    if (!key)
+      continue;
+    auto values = waits ? read_awaited_window(item, here, ctx) : std::nullopt;
+    if (!values)
+      values.emplace().push_back(waits ? signal_condition(*key, item, here, ctx)
+                                       : signal_param(*key, item, here, ctx, false));
+    if (values->size() > 1 && events.size() > 1) {
+      ctx.in.out.add(item.key.at, here, "only one param of a signal can have a window");
+      break;
+    }
+    for (const auto& event : std::exchange(events, {}))
+      for (const auto& value : *values)
+        events.emplace_back(event)[key->name] = value;
+  }
+  return events;
+}
+
 json::value signal_list(const node& x, const path& where, const form_context& ctx, bool waits) {
   const auto* params_field = waits ? "match_params" : "params";
   json::array all;
   for (const auto& map : one_or_many(x))
-    for (const auto& signal : map.entries) {
-      const path named{where, signal.key.text};
-      json::object params;
-      for (const auto& item : signal.value.entries) {
-        const path here{named, item.key.text};
-        if (const auto key = parse_param_key(item.key, here, ctx.in.out))
-          params[key->name] = waits ? signal_condition(*key, item, here, ctx)
-                                    : signal_param(*key, item, here, ctx, false);
+    for (const auto& signal : map.entries)
+      for (auto& params : signal_params(signal, where, ctx, waits)) {
+        json::object made{{"name", signal.key.text}};
+        const auto has_conditions = waits && !params.empty();
+        if (!params.empty())
+          made[params_field] = std::move(params);
+        if (has_conditions)
+          made["any_date_format"] = true;
+        all.push_back(std::move(made));
       }
-      json::object made{{"name", signal.key.text}};
-      const auto has_conditions = waits && !params.empty();
-      if (!params.empty())
-        made[params_field] = std::move(params);
-      if (has_conditions)
-        made["any_date_format"] = true;
-      all.push_back(std::move(made));
-    }
   return all;
 }
 
@@ -423,16 +440,6 @@ bool is_signal_map(const node& x) {
 }
 
 json::value read_wait_for(const node& x, const path& where, const form_context& ctx) {
-  for (const auto& signals : one_or_many(x))
-    for (const auto& signal : signals.entries)
-      for (const auto& param : signal.value.entries)
-        if (const json::value text(param.value.text);
-            model::is_date_key_name(param.key.text) && model::is_window(text))
-          if (const auto window = model::read_window(text);
-              window && window->unit == model::period_unit::day)
-            ctx.in.out.hint(warning_scope::edition_2, param.value.at, where,
-                            "wait_for appends this offset as a string; move it to start_on, "
-                            "or use a date such as $RUN_DATE_MINUS_1");
   return signal_list(x, where, ctx, true);
 }
 

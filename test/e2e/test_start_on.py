@@ -139,6 +139,18 @@ def test_an_offset_in_wait_for_gets_a_warning(node, value, warns):
     assert ("appends this offset" in node.tutti("validate", node.file(text), "-o", "text").stderr) == warns
 
 
+@pytest.mark.parametrize(("setting", "value", "error"), [
+    ("", "$day-1", ""), ("", "{from: $day-1, to: $day-1}", ""), ("", "{from: $day-6, to: $day, gaps: true}", "move other windows to start_on"),
+    ("calendar: {weekdays: MON-FRI},", "$day-1", "cannot count the business days")])
+def test_an_offset_in_wait_for_counts_days_in_edition_2(node, setting, value, error):
+    node.call("POST", "/signals", {"name": "leap", "params": {"day": "2024-02-29"}})
+    job = f"{{id: a, type: noop, wait_for: {{leap: {{day: {value}}}}}}}"
+    path = node.file(f"tutti: 2\nworkflow: {{id: leap, owner: ana, {setting} params: {{day: 20240301}}, jobs: [job: {job}]}}")
+    assert error in node.tutti("push", path, code=4 if error else 0).stderr
+    if not error:
+        node.tutti("run", "leap")
+
+
 @pytest.mark.parametrize(("job", "keys", "hint"), [
     ({"script": "cat $file"}, {}, "$file comes from a signal"), ({"script": "cat $path"}, {"path": "in/$file"}, "$file comes from a signal"),
     ({"script": 'cat "$$FILE" $day', "env": {"FILE": "$file"}}, {}, None), ({"script": "cat $file"}, {"file": 1}, None),
