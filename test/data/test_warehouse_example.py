@@ -48,9 +48,13 @@ def test_the_totals_follow_absent_late_corrected_and_withdrawn_days(node, tmp_pa
         eventually(is_up_to_date)
 
     node.tutti("push", node.file(f"connection: {{name: dwh, url: 'sqlite:///{tmp_path}/dwh.db'}}"))
-    for name in ("week", "month", "load", "source"):
+    for name in ("load", "week", "month", "source"):
         text = (EXAMPLE / f"{name}.yaml").read_text()
-        node.tutti("push", node.file(text.replace("files: {path: /srv/landing", f"every: 1s, files: {{settle: 0s, path: {landing}")))
+        pushed = node.tutti("push", node.file(text.replace("files: {path: /srv/landing", f"every: 1s, files: {{settle: 0s, path: {landing}")))
+        assert "warning" not in pushed.stderr
+    node.tutti("signal", "sales.files", "-p", f"day={date_of(0)}", "-p", f"path={landing / date_of(0)}.csv")
+    eventually(lambda: '"failed"' in node.tutti("attention").stdout)
+    assert "Runs 1 failed key" in node.tutti("partitions", "table:dwh/sales", "--run", "all", "-o", "text").stdout
     deliver({0: 1, 2: 10})
     deliver({1: 100, 2: 1000})
     execute(f"DELETE FROM sales WHERE day = '{date_of(1)}'")
@@ -61,4 +65,5 @@ def test_the_totals_follow_absent_late_corrected_and_withdrawn_days(node, tmp_pa
     execute(f"DELETE FROM sales WHERE day = '{date_of(2)}'")
     backfill = node.tutti("backfill", "sales.load", "--from", date_of(2), "--to", date_of(3), "--name", "again", "--wait")
     assert f"{date_of(3)} is skipped" in backfill.stderr
+    assert "nothing was started" not in backfill.stderr
     assert execute("SELECT day, amount FROM sales ORDER BY 1") == [(date_of(day), amount) for day, amount in sorted(amounts.items())]

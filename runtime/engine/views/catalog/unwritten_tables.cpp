@@ -65,25 +65,15 @@ bool may_name_table(const model::step& step, const std::string& table) {
   return words.find(' ' + bare_table_name(table) + ' ') != std::string::npos;
 }
 
-/// A workflow whose version has run has reported what it writes.
 bool has_future_writer(survey::reader& read, const std::string& table, const std::string& except) {
   survey::data_links links{read};
   auto is_incomplete = false;
   if (!links.workflows_of(facet::producer, table, is_incomplete).empty()
       || !links.workflows_of(facet::table, table, is_incomplete).empty())
     return true;
-  const auto connection = std::string{model::connection_prefix} + model::connection_of_table(table);
-  for (const auto& id : links.workflows_of(facet::credential, connection, is_incomplete)) {
-    const auto state = id == except ? std::nullopt : read.workflow(id);
-    if (!state
-        || std::ranges::count(read.datasets(id), state->latest_version, &dataset_link::version_id)
-             > 0)
-      continue;
-    if (const auto definition = read.definition(*state);
-        definition && may_write_table(*definition, table))
-      return true;
-  }
-  return is_incomplete || read.failed();
+  auto writers = possible_writers(read, table, is_incomplete);
+  std::erase(writers, except);
+  return !writers.empty() || is_incomplete || read.failed();
 }
 
 bool has_signal_events(survey::reader& read, const std::string& signal) {
@@ -195,6 +185,22 @@ bool may_write_table(const model::workflow& definition, const std::string& table
     };
     return std::ranges::any_of(uses, is_connected) && may_name_table(*step, table);
   });
+}
+
+std::vector<std::string> possible_writers(survey::reader& read, const std::string& table,
+                                          bool& is_incomplete) {
+  const auto connection = std::string{model::connection_prefix} + model::connection_of_table(table);
+  auto ids = survey::data_links{read}.workflows_of(facet::credential, connection, is_incomplete);
+  std::erase_if(ids, [&](const std::string& id) {
+    const auto state = read.workflow(id);
+    if (!state
+        || std::ranges::count(read.datasets(id), state->latest_version, &dataset_link::version_id)
+             > 0)
+      return true;
+    const auto definition = read.definition(*state);
+    return !definition || !may_write_table(*definition, table);
+  });
+  return ids;
 }
 
 std::vector<std::string>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/engine/views/views.hpp"
+#include "runtime/engine/views/survey/reader.hpp"
 
 /// Finds the waits for tables that nobody writes. A shard that cannot be read yields no message.
 namespace tutti::engine::views {
@@ -14,6 +14,11 @@ std::string unwritten_table_text(const shard_reader& from, const std::string& si
 
 /// Whether a definition announces the table, or names it in a step with its connection.
 bool may_write_table(const model::workflow& definition, const std::string& table);
+
+/// The workflows that may write the table, and whose latest version has not reported what it
+/// writes.
+std::vector<std::string> possible_writers(survey::reader& read, const std::string& table,
+                                          bool& is_incomplete);
 
 /// For a push: the tables that it waits for, and that no run has written and no workflow may write.
 /// @param is_pushed_with_it whether another part of the same request may write a table

@@ -1,5 +1,6 @@
 #include "runtime/engine/views/partitions/signal_links.hpp"
 
+#include "runtime/engine/views/catalog/unwritten_tables.hpp"
 #include "runtime/model/signals/table_names.hpp"
 
 #include <fmt/format.h>
@@ -118,6 +119,9 @@ result<std::vector<std::string>> link_walker::focused(const std::string& focus, 
   } else {
     ids = workflows(name, true);
     const auto latest = events.latest(name);
+    // A loader whose runs have all failed has reported no table.
+    if (!latest && ids.empty() && model::is_table_signal(name))
+      add_workflows(possible_writers(read_, name, incomplete_), ids);
     if (!latest && ids.empty() && consumers_of_signal(name).empty() && !read_.failed())
       return error{ec::not_found, fmt::format("no signal is named [{}]", name)};
     // Definitions do not name the signals that a step chooses at run time.
