@@ -115,6 +115,8 @@ public:
       ctx_(ctx),
       out_(out) {}
 
+  void take_day_of(const model::value_map& replaced) { take_replaced_day(partition_, replaced); }
+
   /// Gives the tables their stored names, and removes those that the owner cannot announce.
   /// Returns a warning, or an empty string.
   result<std::string> admit_tables() {
@@ -278,6 +280,10 @@ void step_processor::report_datasets(bool has_failed) {
   dataset_reporter reporter{mem_, std::move(*report), has_failed, ctx_, out_};
   if (!all_speak(protocol_6, ctx_))
     return reporter.send_protocol_5_links();
+  if (const auto entries = mem_.params ? replaced_values_of(*mem_.params) : model::param_map{};
+      !entries.empty())
+    if (const auto replaced = evaluate_entries("where", entries, scope(), mem_.params.get()))
+      reporter.take_day_of(*replaced);
   const auto warning = reporter.admit_tables();
   if (!warning) {
     broken_ = warning.error();

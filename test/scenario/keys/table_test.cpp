@@ -224,4 +224,58 @@ TEST_CASE("a table that nobody writes is named with the nearest one") {
   CHECK(engine::views::unwritten_table_text(w.reader(), table_world::table).empty());
 }
 
+TEST_CASE("a key that resembles a file name stays in the partition") {
+  table_world w;
+  w.push("start_on: {landed: {host: $host, path: $file}}\n" + one_job());
+  w.announce("landed", R"({"host": "web1.example", "path": "dump"})");
+  w.pass(1);
+  w.done("a", 1, table_world::report());
+  CHECK(w.signal(table_world::table).at("params")
+        == boost::json::parse(R"({"host": "web1.example"})"));
+}
+
+TEST_CASE("a Copy step announces the day that it replaces") {
+  for (const auto& [settings, day] : std::map<std::string, std::string>{
+         {"where: 'n > 0 AND d=:RUN_DATE_MINUS_1_ISO'", "2023-01-04"},
+         {"where: 'd = :d', add_columns: {d: $RUN_DATE_MINUS_1}", "2023-01-04"},
+         {"where: 'd >= :RUN_DATE_MINUS_1_ISO'", "2023-01-05"},
+         {"where: 'n = 1 or d = :RUN_DATE_MINUS_1_ISO'", "2023-01-05"}}) {
+    table_world w;
+    w.push(one_job("copy: {" + settings + "}"));
+    w.backfill(5, 5);
+    w.done("a", 1, table_world::report());
+    CHECK(string_at(w.signal(table_world::table).at("params"), "day") == day);
+  }
+}
+
+TEST_CASE("a date key that is no date does not load its rows as today") {
+  keyed_world w;
+  const std::string start_on = "start_on: {landed: {day: $day}}\n";
+  w.push(start_on + one_noop("copy: {add_columns: {day: $RUN_DATE_ISO}}"));
+  w.announce("landed", R"({"day": "25032024"})");
+  w.pass(1);
+  CHECK(w.run() == "FAILED");
+  w.push(start_on + one_noop("today: $RUN_DATE"));
+  w.announce("landed", R"({"day": "26032024"})");
+  w.pass(1);
+  CHECK(w.run(2) == "SUCCEEDED");
+  CHECK(w.tells("RUN_DATE is today", 2));
+}
+
+TEST_CASE("a step waits for each day of a range, and a correction makes its run stale") {
+  table_world w;
+  w.push(one_noop("wait_for: {raw: {day: {from: $RUN_DATE_ISO-3, to: $RUN_DATE_ISO-1}}}, "
+                  "announce: {mart: {day: $RUN_DATE}}"));
+  w.backfill(5, 5);
+  for (const auto day : {4, 2, 3}) {
+    CHECK(w.run() == "IN_PROGRESS");
+    w.send_day("raw", day);
+  }
+  for (const auto day : {1, 5, 2}) {
+    w.pass(1);
+    w.send_day("raw", day);
+    CHECK(w.partition(5, "mart") == (day == 2 ? "stale" : "present"));
+  }
+}
+
 } // namespace tutti::scenario
