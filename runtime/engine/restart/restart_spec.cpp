@@ -11,6 +11,7 @@
 #include "runtime/engine/params/template_link.hpp"
 #include "runtime/engine/restart/restart_warnings.hpp"
 #include "runtime/engine/restart/version_change.hpp"
+#include "runtime/engine/start/date_key_check.hpp"
 #include "runtime/engine/state/child_run.hpp"
 #include "runtime/engine/state/earlier_runs.hpp"
 #include "runtime/engine/state/scheduled_dates.hpp"
@@ -201,6 +202,8 @@ result<restart_decision> build_restart(const run_ptr& last, const std::vector<ca
   auto decision = decide_restart(difference);
   TUTTI_TRY(decision.check());
   decision.spec.warnings = restart_warnings(difference, decision);
+  if (previous.spec.run_id == 1)
+    TUTTI_TRY(check_date_key(previous.spec, definition, decision.spec.warnings));
   warn_about_changed_templates(decision.spec, linked->workflow, current_calls);
   return decision;
 }

@@ -24,7 +24,8 @@ bool adds_run_date_column(const model::step* step) {
 
 } // namespace
 
-status check_date_key(run_spec& spec, const model::workflow& definition) {
+status check_date_key(const run_spec& spec, const model::workflow& definition,
+                      std::vector<std::string>& warnings) {
   if (spec.is_child || !definition.signal_triggers || has_requested_date(spec.run_params))
     return unit{};
   for (const auto& trigger : *definition.signal_triggers) {
@@ -33,15 +34,15 @@ status check_date_key(run_spec& spec, const model::workflow& definition) {
     if (value.empty() || value.starts_with('$') || model::day_of_key(value)
         || date_uses{definition}.is_empty())
       continue;
-    auto problem
-      = fmt::format("the key {0}={1:.100} is not a date such as 2026-01-05, so RUN_DATE is today; "
-                    "give the source's "
-                    "pattern the format of its files, such as {{{0}:%d%m%Y}}, or rename the key",
-                    *key, value);
+    auto problem = fmt::format(
+      "the key {0}={1:.100} is not a date such as 2026-01-05, so RUN_DATE is today; rename the "
+      "key, or give the source's pattern a format such as {{{0}:%d%m%Y}} and run 'tutti source "
+      "seek SIGNAL --to beginning --replay'",
+      *key, value);
     if (definition.fail_on_warning.value_or(false)
         || std::ranges::any_of(access::all_steps(definition.steps), adds_run_date_column))
       return bad_request(std::move(problem));
-    spec.warnings.push_back(std::move(problem));
+    warnings.push_back(std::move(problem));
     break;
   }
   return unit{};
