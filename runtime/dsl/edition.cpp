@@ -43,6 +43,14 @@ void use_canonical_names(ordered_map<model::signal_trigger_entry>& inputs) {
     inputs = std::move(renamed);
 }
 
+/// A run reads the current rows of a table, so one run serves all writes before it.
+void merge_writes_of_keyless_table(model::signal_trigger& trigger) {
+  if (!trigger.key_params || !trigger.key_params->empty() || trigger.definitions->size() != 1)
+    return;
+  if (auto& [name, input] = *trigger.definitions->begin(); model::is_table_signal(name))
+    input.whole = true;
+}
+
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
 void apply_edition_to_steps(const edition& defaults, std::vector<model::step>& steps) {
   for (auto& step : steps) {
@@ -89,8 +97,10 @@ void apply_edition(const edition& defaults, model::workflow& definition) {
   apply_edition_to_steps(defaults, definition.steps);
   if (defaults.manages_tables && definition.signal_triggers)
     for (auto& trigger : *definition.signal_triggers)
-      if (trigger.definitions)
+      if (trigger.definitions) {
         use_canonical_names(*trigger.definitions);
+        merge_writes_of_keyless_table(trigger);
+      }
 }
 
 } // namespace tutti::dsl
