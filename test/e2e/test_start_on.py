@@ -216,3 +216,16 @@ def test_a_backfill_uses_the_file_of_a_loaded_day(node):
     node.tutti(*backfill, "--wait")
     assert "-p file=VALUE" in node.tutti("backfill", "loader", "--from", "2025-01-03", "--to", "2025-01-03", code=4).stderr
     assert values(node, "loader", 2, "file") == [("b.csv",)] * 2
+
+
+@pytest.mark.parametrize(("edition", "name", "merges"), [(2, "table:dwh/a", True), (1, "table:dwh/a", False), (2, "hook", False)])
+def test_edition_2_merges_the_writes_of_a_table_without_a_key(node, edition, name, merges):
+    pushed = node.push(f"tutti: {edition}\nworkflow: {{id: keyless, start_on: {{'{name}': {{}}}}, jobs: [job: {{id: a, type: noop}}]}}")
+    assert ('"whole"' in pushed.stdout) == merges
+
+
+def test_a_selected_day_runs_again_if_its_run_has_failed_after_the_write(node):
+    node.push("""workflow: {id: checked, start_on: {unchecked: {day: $day}}, jobs: [
+      job: {id: a, type: noop, announce: {checked: {day: $day}}}, job: {id: b, type: shell, script: exit 1, retry: {errors: 0}}]}""")
+    node.tutti("run", "checked", "-p", "day=20260105", code=1)
+    assert "1 failed key" in node.tutti("partitions", "checked", "--run", "all", "--select", "2026-01-05", "-o", "text").stdout

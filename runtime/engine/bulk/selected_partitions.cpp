@@ -95,7 +95,11 @@ private:
       const auto* value = cell.params.find(param.first);
       return value && std::ranges::binary_search(param.second, *value);
     };
-    return ((cell.state == missing && states_.missing) || (cell.state == failed && states_.failed)
+    // A check in a later step fails the run after its partition was written.
+    const auto has_failed = cell.state == failed
+                            || (cell.state == present && cell.producer
+                                && cell.producer->has_failed());
+    return ((cell.state == missing && states_.missing) || (has_failed && states_.failed)
             || (cell.state == stale && states_.stale))
            && std::ranges::all_of(selection.params, has_value)
            && !is_earlier_in_period(cell.params.begin()->second, selection.from)
