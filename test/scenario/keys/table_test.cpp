@@ -254,6 +254,7 @@ TEST_CASE("a date key that is no date does not load its rows as today") {
   w.push(start_on + one_noop("copy: {add_columns: {day: $RUN_DATE_ISO}}"));
   w.announce("landed", R"({"day": "25032024"})");
   w.pass(1);
+  w.restart(run_policy::restart_from_beginning);
   CHECK(w.run() == "FAILED");
   w.push(start_on + one_noop("today: $RUN_DATE"));
   w.announce("landed", R"({"day": "26032024"})");
@@ -276,6 +277,21 @@ TEST_CASE("a step waits for each day of a range, and a correction makes its run 
     w.send_day("raw", day);
     CHECK(w.partition(5, "mart") == (day == 2 ? "stale" : "present"));
   }
+}
+
+TEST_CASE("a table lacks neither the holidays of its loader nor inputs that are no dates") {
+  table_world w;
+  w.push("calendar: {holidays: [2023-01-09]}\nstart_on: {landed: {day: $day}}\n" + one_job(),
+         {.is_strict = true});
+  w.load(6);
+  w.load(11);
+  w.announce("landed", R"({"day": "latest"})");
+  w.pass(1);
+  w.done("a", 3);
+  std::string days;
+  for (const auto& row : list_partitions(w, {.signal = table_world::table}))
+    days += string_at(row, "value") + " ";
+  CHECK(days == "20230111 20230110 20230106 ");
 }
 
 } // namespace tutti::scenario

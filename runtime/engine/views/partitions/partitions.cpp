@@ -234,6 +234,20 @@ private:
     return found != scheme_.dimensions.end() && !found->period ? &*found : nullptr;
   }
 
+  /// The calendar that all producers share, unless one has a schedule, which says more.
+  std::optional<model::business_calendar> producer_calendar() {
+    std::optional<model::business_calendar> shared;
+    for (const auto& id : producer_ids_) {
+      const auto state = read_.workflow(id);
+      const auto definition = state ? read_.definition(*state) : std::nullopt;
+      if (!definition || !definition->calendar || definition->time_triggers
+          || (shared && shared != definition->calendar))
+        return std::nullopt;
+      shared = definition->calendar;
+    }
+    return shared;
+  }
+
   /// Those of the events, of the producers' keys, and of the producers' inputs.
   std::set<std::string> known_values(const key_range& range, std::size_t count, bool with_inputs) {
     const auto form = [this](const std::string& value) {
@@ -249,7 +263,9 @@ private:
       for (auto& input : links_.signals(producer, false))
         inputs.insert(std::move(input));
     const auto open_form = [&](const std::string& value) {
-      return calendar_ && calendar_->is_closed(value) ? std::nullopt : form(value);
+      return calendar_ && (calendar_->is_closed(value) || (!is_declared_ && !days_of_value(value)))
+               ? std::nullopt
+               : form(value);
     };
     if (!calendar_ || !calendar_->skips_days())
       for (const auto& input : inputs)
@@ -273,7 +289,7 @@ private:
         return bad_request(
           fmt::format("signal [{}] has no partitions, because its events have no {}", query_.signal,
                       param_.empty() ? "params" : "param [" + param_ + "]"));
-      calendar_ = value_calendar::inferred(sample, producers_.schedules());
+      calendar_ = value_calendar::inferred(sample, producers_.schedules(), producer_calendar());
       known = known_values(query_.range, count, true);
       if (calendar_ && !std::ranges::all_of(known, [this](const std::string& value) {
             return calendar_->form_of(value) == value;

@@ -61,12 +61,13 @@ std::optional<value_calendar> value_calendar::declared(const model::partition_sc
 
 std::optional<value_calendar>
 value_calendar::inferred(const std::set<std::string>& values,
-                         const std::vector<cron::schedule>& schedules) {
+                         const std::vector<cron::schedule>& schedules,
+                         const std::optional<model::business_calendar>& business_days) {
   using enum model::period_unit;
   if (values.empty() || !days_of_value(*values.begin()))
     return std::nullopt;
   for (const auto unit : {day, week, month, quarter, hour}) {
-    value_calendar calendar{cron::period_calendar{unit, cron::zone{}}};
+    value_calendar calendar{cron::period_calendar{unit, cron::zone{}, business_days}};
     if (unit == hour)
       calendar.hour_example_ = *values.begin();
     if (!std::ranges::all_of(values, [&](const auto& one) { return calendar.form_of(one) == one; }))

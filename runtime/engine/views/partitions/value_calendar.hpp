@@ -19,17 +19,18 @@ public:
   static std::optional<value_calendar> declared(const model::partition_scheme& scheme,
                                                 const std::string& param);
 
-  /// From the form of some values, their distances, and the schedules of their producers. Nothing
-  /// unless they are all periods of one kind.
-  static std::optional<value_calendar> inferred(const std::set<std::string>& values,
-                                                const std::vector<cron::schedule>& schedules);
+  /// From the form of some values, their distances, and the schedules and calendar of their
+  /// producers. Nothing unless they are all periods of one kind.
+  static std::optional<value_calendar>
+  inferred(const std::set<std::string>& values, const std::vector<cron::schedule>& schedules,
+           const std::optional<model::business_calendar>& business_days);
 
   const cron::period_calendar& periods() const { return periods_; }
 
   /// Whether only some days have a partition.
   bool skips_days() const { return expects_day_ != nullptr; }
 
-  /// Whether the value is a period outside the declared business days.
+  /// Whether the value is a period outside the business days.
   bool is_closed(const std::string& value) const;
 
   /// The form in which the value is listed; nothing if it is no period of this calendar.
