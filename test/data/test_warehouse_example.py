@@ -52,7 +52,7 @@ def test_the_totals_follow_absent_late_corrected_and_withdrawn_days(node, tmp_pa
         text = (EXAMPLE / f"{name}.yaml").read_text()
         pushed = node.tutti("push", node.file(text.replace("files: {path: /srv/landing", f"every: 1s, files: {{settle: 0s, path: {landing}")))
         assert "warning" not in pushed.stderr
-    node.tutti("signal", "sales.files", "-p", f"day={date_of(0)}", "-p", f"path={landing / date_of(0)}.csv")
+    node.file('shop,amount\na,"1\n', "truncated.csv").replace(landing / f"{date_of(0)}.csv")
     eventually(lambda: '"failed"' in node.tutti("attention").stdout)
     assert "Runs 1 failed key" in node.tutti("partitions", "table:dwh/sales", "--run", "all", "-o", "text").stdout
     deliver({0: 1, 2: 10})
