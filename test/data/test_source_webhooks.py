@@ -3,7 +3,6 @@
 import datetime as dt
 import hashlib
 import hmac
-import datetime as dt
 import json
 import random
 import time

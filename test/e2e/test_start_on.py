@@ -225,7 +225,7 @@ def test_edition_2_merges_the_writes_of_a_table_without_a_key(node, edition, nam
 
 
 def test_a_selected_day_runs_again_if_its_run_has_failed_after_the_write(node):
-    node.push("""workflow: {id: checked, start_on: {unchecked: {day: $day}}, jobs: [
+    node.push("""workflow: {id: checked, owner: ana, start_on: {unchecked: {day: $day}}, jobs: [
       job: {id: a, type: noop, announce: {checked: {day: $day}}}, job: {id: b, type: shell, script: exit 1, retry: {errors: 0}}]}""")
     node.tutti("run", "checked", "-p", "day=20260105", code=1)
     assert "1 failed key" in node.tutti("partitions", "checked", "--run", "all", "--select", "2026-01-05", "-o", "text").stdout

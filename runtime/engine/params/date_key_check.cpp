@@ -1,11 +1,10 @@
-#include "runtime/engine/start/date_key_check.hpp"
+#include "runtime/engine/params/date_key_check.hpp"
 
 #include "runtime/access/step_rights.hpp"
 #include "runtime/engine/definition/date_uses.hpp"
-#include "runtime/engine/start/key_params.hpp"
-#include "runtime/engine/start/key_rule.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
+#include "runtime/params/coerce.hpp"
 
 #include <fmt/format.h>
 
@@ -26,11 +25,13 @@ bool adds_run_date_column(const model::step* step) {
 
 status check_date_key(const run_spec& spec, const model::workflow& definition,
                       std::vector<std::string>& warnings) {
-  if (spec.is_child || !definition.signal_triggers || has_requested_date(spec.run_params))
+  if (spec.is_child || !definition.signal_triggers || spec.run_params.contains("RUN_TS")
+      || spec.run_params.contains("RUN_DATE") || spec.run_params.contains("TARGET_RUN_DATE"))
     return unit{};
   for (const auto& trigger : *definition.signal_triggers) {
     const auto* key = model::date_key_of(trigger);
-    const auto value = key ? literal_key(spec.run_params.find(*key)) : std::string{};
+    const auto* param = key ? spec.run_params.find(*key) : nullptr;
+    const auto value = param && param->literal ? params::to_text(*param->literal) : std::string{};
     if (value.empty() || value.starts_with('$') || model::day_of_key(value)
         || date_uses{definition}.is_empty())
       continue;
