@@ -50,7 +50,8 @@ def test_only_edition_2_ignores_the_spelling_of_a_table(project, number, stored)
 
 @pytest.mark.parametrize(("name", "text", "is_root"), [
     ("pyproject.toml", "[tool.tutti]\nedition = 2", True), ("tutti.yaml", "# Ours\nproject:\n  edition: 2", True),
-    ("pyproject.toml", "# tool.tutti.edition = 2", False), ("tutti.yaml", "project: {name: a}", False)])
+    ("pyproject.toml", "# tool.tutti.edition = 2", False), ("tutti.yaml", "project: {name: a}", False),
+    ("pyproject.toml", "[tool.tutti]\nedition = 1", False), ("tutti.yaml", "project: {name: a, params: {edition: 2}}", False)])
 def test_a_directory_that_selects_an_edition_is_not_a_package(tmp_path, name, text, is_root):
     (tmp_path / "__init__.py").touch()
     (tmp_path / name).write_text(text)

@@ -99,3 +99,31 @@ def test_a_run_names_the_options_that_a_nested_call_has_needed(node, project):
     nested = "@tutti.step(env={'A': '1'}, retries=3, timeout=99)\ndef inner(): ...\n@tutti.step(timeout=99)\ndef outer(): globals()['inner']()\n"
     (run := node.start(project(nested + "def main(): outer()"))).result(PATIENCE)
     assert "inner is a plain function without its options env." in str(run.warnings())
+
+
+NESTED_WORKFLOW = """
+import asyncio, contextlib
+@tutti.step(retries=3)
+async def inner(): raise OSError
+@tutti.workflow(timeout=99, step_defaults={"backoff": 1})
+async def child():
+    with contextlib.suppress(OSError):
+        await inner()
+@tutti.step
+def outer(): asyncio.run(child())
+def main(): outer()
+"""
+
+
+def test_a_workflow_inside_a_step_names_its_lost_options(node, project):
+    with pytest.warns(DefinitionWarning) as pushed:
+        run = node.start(project(NESTED_WORKFLOW))
+    run.result(PATIENCE)
+    for text in (str([warning.message for warning in pushed]), str(run.warnings())):
+        assert "inner is a plain function without its options backoff, retries." in text
+        assert "child is a plain function without its options timeout." in text
+
+
+def test_a_traced_step_gets_the_result_of_a_returned_future(node, project):
+    steps = "@tutti.step\ndef text(x): return str(x)\n@tutti.step\ndef start(): return text.submit(1)\n"
+    assert node.start(project(steps + "def main(): return text(start())", dynamic=False)).result(PATIENCE) == "1"

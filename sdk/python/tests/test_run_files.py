@@ -476,4 +476,5 @@ def main():
     return late_child()
 """
     run = node.start(project(source, {"late.py": child}, edition=2, dynamic=True))
-    assert (run.result(PATIENCE), warnings_of(run)) == ("x", "")
+    assert run.result(PATIENCE) == "x"
+    assert "files_rewritten: the absolute paths in manifest" in warnings_of(run)

@@ -33,7 +33,7 @@ class Workflow(DeclaredWorkflow, Generic[P, R]):
             return cast(R, tracer.call_function(self, args, kwargs))
         from tutti._api.plain import call_workflow
 
-        return cast(R, call_workflow(self.function, args, kwargs, self.settings))
+        return cast(R, call_workflow(self, args, kwargs))
 
     def submit(self, /, *args: P.args, **kwargs: P.kwargs) -> Future[R]:
         """Starts this workflow as a subworkflow with `args` and `kwargs`, and returns without waiting."""

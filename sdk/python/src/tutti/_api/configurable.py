@@ -3,12 +3,19 @@
 from __future__ import annotations
 
 import copy
+from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any
 
 from tutti._api.options import StepOptions, check_options
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
+
+
+def lost_options_text(called: Any, names: Iterable[str]) -> str:
+    """For a step or a workflow that a step calls."""
+    return (f"{called._name} is a plain function without its options {', '.join(names)}. Call it from a workflow that no step calls, or call "
+            f"{called.function.__name__}.function if that is intended")
 
 
 class Configurable:

@@ -147,8 +147,8 @@ class Context:
 
         return Checkpoints()
 
-    def _note_nested_call(self, step: Any, has_failed: bool) -> None:
-        """The attempt calls this step as a plain function."""
+    def _note_nested_call(self, called: Any, options: dict[str, Any], has_failed: bool) -> None:
+        """The attempt calls this step or workflow as a plain function."""
 
     def _attach(self, name: str, content: bytes) -> None:
         self.attachments[name] = content

@@ -17,6 +17,7 @@ from tutti._api.context import current, direct_call, direct_checkpoints
 from tutti._api.endings import Reschedule
 from tutti._api.futures import checking_futures, with_results
 from tutti._api.location import calling_frames, format_location, is_package_file
+from tutti._api.workflow import DeclaredWorkflow
 from tutti._values.codec import Codec
 from tutti._values.conversion import as_annotated
 from tutti._values.hints import hinted_outputs
@@ -111,12 +112,26 @@ def run_coroutine(coroutine: Coroutine[Any, Any, Any]) -> Any:
         return pool.submit(contextvars.copy_context().run, asyncio.run, coroutine).result()
 
 
-def call_workflow(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], settings: Mapping[str, Any]) -> Any:
+@contextlib.contextmanager
+def _without_options(called: Any, options: dict[str, Any]) -> Iterator[None]:
+    """Inside a step, the run gets a warning about them."""
+    current()._note_nested_call(called, options, has_failed=False)
+    try:
+        yield
+    except Exception:
+        current()._note_nested_call(called, options, has_failed=True)
+        raise
+
+
+def call_workflow(workflow: DeclaredWorkflow, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
+    function, settings = workflow.function, workflow.settings
+
     @contextlib.contextmanager
     def with_settings() -> Iterator[None]:
         token = _workflow.set((function, settings))
         try:
-            yield
+            with _without_options(workflow, {} if _import_in_progress() else workflow._call_options()):
+                yield
         finally:
             _workflow.reset(token)
 
@@ -179,8 +194,14 @@ def call_directly(function: Callable[..., Any], args: tuple[Any, ...], kwargs: d
     return from_outputs(outputs, schema, codec)
 
 
-async def call_when_awaited(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
+def call_step(step: Any, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
+    defaults = caller[1].get("step_defaults") if (caller := _workflow.get()) else None
+    with _without_options(step, {**(defaults or {}), **step._options}):
+        return call_directly(step.function, args, kwargs)
+
+
+async def call_when_awaited(step: Any, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
     """Other tasks continue meanwhile, as in a run."""
     import asyncio
 
-    return await asyncio.to_thread(call_directly, function, *copied_arguments(args, kwargs))
+    return await asyncio.to_thread(call_step, step, *copied_arguments(args, kwargs))

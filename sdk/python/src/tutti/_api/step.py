@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, SupportsInd
 
 from tutti._api.active import active_tracer, in_plain_dynamic_call
 from tutti._api.configurable import Configurable
-from tutti._api.context import current
 from tutti._api.options import StepOptions
 
 if TYPE_CHECKING:
@@ -40,7 +39,7 @@ class Step(Configurable, Generic[P, R]):
         if in_plain_dynamic_call.get() and self._is_awaited():
             from tutti._api.plain import call_when_awaited
 
-            return cast(R, call_when_awaited(self.function, (*self._bound, *args), kwargs))
+            return cast(R, call_when_awaited(self, (*self._bound, *args), kwargs))
         return self._call_directly(args, kwargs)
 
     def submit(self, /, *args: P.args, **kwargs: P.kwargs) -> Future[R]:
@@ -50,14 +49,9 @@ class Step(Configurable, Generic[P, R]):
         return submit(self, (*self._bound, *args), kwargs, lambda: self._call_directly(args, kwargs))
 
     def _call_directly(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> R:
-        from tutti._api.plain import call_directly
+        from tutti._api.plain import call_step
 
-        current()._note_nested_call(self, has_failed=False)
-        try:
-            return cast(R, call_directly(self.function, (*self._bound, *args), kwargs))
-        except Exception:
-            current()._note_nested_call(self, has_failed=True)
-            raise
+        return cast(R, call_step(self, (*self._bound, *args), kwargs))
 
     def _is_awaited(self) -> bool:
         """Whether a call in a dynamic workflow returns a coroutine."""

@@ -9,6 +9,8 @@ from typing import Any
 from tutti._api.configurable import Configurable
 from tutti._api.options import WorkflowOptions, check_options
 
+_RUN_SETTINGS = ("timeout", "on_failure", "on_success", "on_stop", "on_exit")
+
 
 def _running_module() -> str:
     frame = sys._getframe()
@@ -25,3 +27,7 @@ class DeclaredWorkflow(Configurable):
         self.settings = settings
         self.id = settings.get("id", function.__name__)
         self._created_in = _running_module()  # With a factory, it is not the module of the function.
+
+    def _call_options(self) -> dict[str, Any]:
+        """Those that apply to a subworkflow, but not to a plain call."""
+        return {**{name: value for name, value in self.settings.items() if name in _RUN_SETTINGS}, **self._options}

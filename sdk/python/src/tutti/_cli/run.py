@@ -14,8 +14,8 @@ from tutti._cli.invocation import connect, show, wants_json
 from tutti._cli.sources import export_source
 from tutti._http.protocol import api_path
 from tutti._http.settings import is_production_alias
+from tutti._project.layout import find_project
 from tutti._project.loader import split_source
-from tutti._project.project_file import find_project
 from tutti._workflow import Workflow
 from tutti.client._deployments import notify, push
 from tutti.client._param_text import ParamFile, ParamText

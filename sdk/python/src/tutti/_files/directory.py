@@ -6,6 +6,7 @@ import contextlib
 import glob
 import os
 import pathlib
+import re
 import shutil
 import stat
 from collections.abc import Iterator
@@ -78,8 +79,8 @@ class Directory:
             shutil.rmtree(os.path.dirname(copy))
             os.chmod(path, 0o755 if change.is_executable else 0o644)
             if change.text_root:
-                file = pathlib.Path(path)
-                file.write_bytes(file.read_bytes().replace(os.fsencode(change.text_root), os.fsencode(self.root)))
+                file, old = pathlib.Path(path), re.escape(os.fsencode(change.text_root)) + rb"(?![\w.-])"
+                file.write_bytes(os.fsencode(self.root).join(re.split(old, file.read_bytes())))
         self.accesses.relative.add(self.accesses.entry_of(name))
         self.settle(name, change)
 
@@ -90,6 +91,10 @@ class Directory:
             if change.kind == "file":
                 os.utime(f"{self.root}/{name}", ns=(0, change.mtime_ns - 1))
             self._known[name] = os.lstat(f"{self.root}/{name}")
+
+    def has_shrunk(self, name: str, change: Change) -> bool:
+        size = self._known[name].st_size if change.text_root and name in self._known else change.size
+        return not os.path.exists(path := f"{self.root}/{name}") or os.path.getsize(path) < size
 
     def collect(self, earlier: Changes) -> tuple[Changes, list[str]]:
         """The changes since the last call, without their blobs, and which files of `earlier` were read."""

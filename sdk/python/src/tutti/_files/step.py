@@ -110,9 +110,8 @@ class StepFiles:
     def check_imports(self) -> None:
         """A plain call runs top-level code only once, before all steps."""
         assert self.directory
-        paths = {name: f"{self.directory.root}/{name}" for name, change in self._all.items()
-                 if change.blob and not change.is_log and not change.text_root and not name.endswith(("wal", "-shm", ".log"))}
-        if names := [name for name, path in paths.items() if not os.path.exists(path) or os.path.getsize(path) < self._all[name].size]:
+        if names := [name for name, change in self._all.items()
+                     if change.blob and not change.is_log and not name.endswith(("wal", "-shm", ".log")) and self.directory.has_shrunk(name, change)]:
             warn("files_discarded", f"top-level code, which runs in each step, has reset {listed(names)} of an earlier step. Move it into a step")
 
     def add(self, changes: Changes) -> None:
@@ -141,6 +140,9 @@ class StepFiles:
         if names := [name for name in read if (found := self._all[name]).names_directory and not found.is_log and not found.text_root]:
             warn("files_discarded", f"{listed(names)} has absolute paths into the working directory of an earlier step, which is deleted. "
                                     "Store relative paths, or keep this data outside the project")
+        if names := [name for name in read if self._all[name].text_root not in ("", root)]:
+            warn("files_rewritten", f"the absolute paths in {listed(names)} were changed to lead into this step's copy of the project, so "
+                                    "checksums and offsets differ from those in earlier steps. Store relative paths")
         if not (changes := self._without_uncached(changes)):
             return
         from tutti._files.upload import upload

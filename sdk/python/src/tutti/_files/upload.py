@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import mmap
 import os
+import re
 import shutil
 
 from tutti._files.changes import OVER_LIMIT, Change, Changes, drop_excess
@@ -31,7 +32,7 @@ def upload(changes: Changes, earlier: Changes, root: str, store: BlobStore, secr
 
 
 def _is_text(data: bytes) -> bool:
-    return b"\0" not in data and data.decode(errors="replace").encode() == data
+    return not re.search(rb"[\x00-\x08\x0e-\x1f]", data) and data.decode(errors="replace").encode() == data
 
 
 def _stored(name: str, change: Change, root: str, store: BlobStore, secrets: Secrets) -> Change | str:

@@ -13,7 +13,9 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from types import FunctionType
 from typing import Any
 
+from tutti._api.configurable import lost_options_text
 from tutti._api.step import Step
+from tutti._api.workflow import DeclaredWorkflow
 from tutti._compile.definition import Compiled
 from tutti._compile.dynamic import reachable
 from tutti._compile.entry_module import EntryModule
@@ -45,14 +47,27 @@ def warn_about_steps(workflow_function: Callable[..., Any], defaults: Mapping[st
         _warn_about_nested_steps(step, defaults)
 
 
-def _warn_about_nested_steps(step: Step[..., Any], defaults: Mapping[str, Any]) -> None:
-    found, options = reachable(step.function), {**defaults, **step._options}
-    if any("function" in helper.__code__.co_names for helper in found if isinstance(helper, FunctionType)):  # As the warning advises.
+def _nested_calls(function: Callable[..., Any], defaults: Mapping[str, Any], seen: set[Any]) -> Iterator[tuple[Any, dict[str, Any]]]:
+    """The steps and workflows that a function names, also through these workflows, with their options."""
+    seen.add(function)
+    found = reachable(function)
+    names = {name for helper in found if isinstance(helper, FunctionType) for name in helper.__code__.co_names}
+    if "function" in names:  # As the warning advises.
         return
-    for inner in (inner for inner in found if isinstance(inner, Step)):
-        if lost := [name for name, value in inner._options.items() if name != "description" and options.get(name) != value]:
-            warn_at(f"inside the step {step._name}, {inner._name} is a plain function without its options {', '.join(lost)}. Call it from the "
-                    f"workflow, or call {inner.function.__name__}.function if that is intended", function_location(step.function))
+    has_client = not names.isdisjoint(("Client", "AsyncClient"))  # A workflow that it starts keeps its options.
+    for inner in found:
+        if isinstance(inner, Step):
+            yield inner, {**defaults, **inner._options}
+        elif isinstance(inner, DeclaredWorkflow) and inner.function not in seen and not has_client:
+            yield inner, inner._call_options()
+            yield from _nested_calls(inner.function, inner.settings.get("step_defaults") or {}, seen)
+
+
+def _warn_about_nested_steps(step: Step[..., Any], defaults: Mapping[str, Any]) -> None:
+    applied = {**defaults, **step._options}
+    for inner, options in _nested_calls(step.function, {}, set()):
+        if lost := [name for name, value in options.items() if name != "description" and applied.get(name) != value]:
+            warn_at(f"inside the step {step._name}, {lost_options_text(inner, lost)}", function_location(step.function))
 
 
 def _configuring_lines(nodes: Iterable[ast.AST], namespace: Mapping[str, Any]) -> Iterator[int]:

@@ -12,9 +12,8 @@ from typing import Any, NamedTuple
 
 from tutti._api.location import function_location, is_user_file
 from tutti._api.options import OptionError
-from tutti._project.layout import find_root
+from tutti._project.layout import find_project, find_root
 from tutti._project.lock import script_metadata
-from tutti._project.project_file import find_project
 from tutti._project.workspace import parse_toml, read_pyproject
 from tutti.errors import DefinitionWarning, TuttiError
 

@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from tutti._project.ignore import IgnoreRules
 from tutti._project.lock import script_metadata
+from tutti._project.project_file import ProjectSettings, read_project
 from tutti._values.names import module_of_file
 
 # A copy of config/bundle_exclusions.json.
@@ -40,6 +41,12 @@ def has_project_file(directory: str) -> bool:
     """A workflow may also have that file name."""
     content = "\n".join(line.partition("#")[0] for line in _lines(directory, "tutti.yaml") if not line.startswith("%"))
     return re.match(r"""[-\s{"']*project["'\s]*:""", content) is not None
+
+
+def find_project(directory: str) -> ProjectSettings | None:
+    """The nearest one, as the `tutti` program finds it."""
+    candidates = pathlib.Path(os.path.abspath(directory), "tutti.yaml").parents
+    return next((read_project(above / "tutti.yaml") for above in candidates if has_project_file(str(above))), None)
 
 
 def find_root(path: str) -> str:

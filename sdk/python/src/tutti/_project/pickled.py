@@ -36,7 +36,7 @@ def pickled_files(objects: dict[str, Any]) -> dict[str, bytes]:
         cloudpickle = importlib.import_module("cloudpickle")
     except ImportError:
         raise TuttiError(f"{next(iter(objects))} cannot be imported, because it is defined in a notebook or inside a function. Move it to "
-                         "the top level of a file, or install cloudpickle") from None
+                         "the top level of a file, or run `pip install cloudpickle`") from None
     try:
         files = {f"{PICKLED_MODULE}.pickle": dumps(objects)}
     except Exception as error:

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-import os
 import pathlib
 import re
 from typing import NamedTuple
-
-from tutti._project.layout import has_project_file
 
 _TOKEN = re.compile(r"""#.*|"(?:\\.|[^"\\])*"|'(?:''|[^'])*'|[][{},:]|(?:[^][{},:\s]|:(?=[^\s[{]))+""")
 _BLOCK_SCALAR = re.compile(r"(?m)^([ -]*)(\S+:) +[|>][-+\d]*(?: .*)?(?:\n(?:\1 .*| *$))*")
@@ -19,7 +16,7 @@ class ProjectSettings(NamedTuple):
     edition: int | str  # A string is invalid.
 
 
-def _read(path: pathlib.Path) -> ProjectSettings:
+def read_project(path: pathlib.Path) -> ProjectSettings:
     """The second key of the file is one of the project. So are those in the same flow map, or in the same column of a block map."""
     text = path.read_text("utf-8-sig", "replace")
     tokens = [token for token in _TOKEN.finditer(_BLOCK_SCALAR.sub(r"\1\2 x", text)) if not token[0].startswith(("#", "&", "!!"))]
@@ -33,9 +30,3 @@ def _read(path: pathlib.Path) -> ProjectSettings:
     values = {key: value for level, key, value in entries[1:] if level == entries[1][0]}
     edition = values.get("edition", "1")
     return ProjectSettings(str(path), values.get("name", "").strip("\"'"), int(edition) if edition.isdecimal() else edition)
-
-
-def find_project(directory: str) -> ProjectSettings | None:
-    """The nearest one, as the `tutti` program finds it."""
-    candidates = pathlib.Path(os.path.abspath(directory), "tutti.yaml").parents
-    return next((_read(above / "tutti.yaml") for above in candidates if has_project_file(str(above))), None)

@@ -8,6 +8,7 @@ import time
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
+from tutti._api.configurable import lost_options_text
 from tutti._api.context import Context
 from tutti._runtime.run_warnings import warn
 from tutti._values.secrets import secrets_of_step
@@ -64,11 +65,9 @@ class StepContext(Context):
     def warn(self, message: str) -> None:
         warn("step_warning", str(message))
 
-    def _note_nested_call(self, step: Any, has_failed: bool) -> None:
-        lost = [name for name, value in step._options.items() if (name in _FAILURE_OPTIONS) == has_failed and not self._is_in_effect(name, value)]
-        if lost:
-            warn("options_ignored", f"inside a step, {step._name} is a plain function without its options {', '.join(lost)}. Call it from the "
-                                    f"workflow, or call {step.function.__name__}.function if that is intended")
+    def _note_nested_call(self, called: Any, options: dict[str, Any], has_failed: bool) -> None:
+        if lost := [name for name, value in options.items() if (name in _FAILURE_OPTIONS) == has_failed and not self._is_in_effect(name, value)]:
+            warn("options_ignored", f"inside a step, {lost_options_text(called, lost)}")
 
     def _is_in_effect(self, option: str, value: Any) -> bool:
         if not value or option in ("description", "priority", "warm", "reuse", "platform_retries"):

@@ -122,6 +122,8 @@ def _call(function: Callable[..., Any], arguments: dict[str, Any], plan: dict[st
     """Returns the outputs. `sys.exit(0)` counts as `return None`, so that a missing result fails this step and not a later one."""
     pid, has_exited = os.getpid(), False
     arguments = arguments if function is identity else with_environment_values(function, arguments)
+    if function is not identity and (futures := sys.modules.get("tutti._api.futures")):  # An earlier step may have returned a future.
+        arguments = futures.with_results((), arguments)[1]
     if summaries and function is not identity:
         summaries.note_arguments(arguments)
     try:

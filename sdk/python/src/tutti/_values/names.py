@@ -15,19 +15,22 @@ from tutti.errors import EncodingError
 # The module of objects that cannot be imported, such as those from notebook cells. The bundle has them as a pickle.
 PICKLED_MODULE = "tutti_pickled"
 
-_EDITION_SETTINGS = {"pyproject.toml": rb"\btool\.tutti\W+edition\b", "tutti.yaml": rb"^\W*project\b.*\bedition\W*:"}
-
 _named: dict[str, Any] = {}
 
 
 def _is_package(directory: str) -> bool:
-    """A directory that selects an edition is the root of a project, even with an `__init__.py`."""
+    """A directory that selects edition 2 is the root of a project, even with an `__init__.py`."""
     if not os.path.isfile(os.path.join(directory, "__init__.py")):
         return False
-    for name, pattern in _EDITION_SETTINGS.items():
-        with contextlib.suppress(OSError), open(os.path.join(directory, name), "rb") as file:
-            if re.search(pattern, re.sub(rb"#.*", b"", file.read()), re.DOTALL):
-                return False
+    with contextlib.suppress(OSError), open(os.path.join(directory, "pyproject.toml"), "rb") as file:
+        if re.search(rb"\btool\.tutti\W+edition\W+2\b", re.sub(rb"#.*", b"", file.read())):
+            return False
+    if os.path.isfile(path := os.path.join(directory, "tutti.yaml")):
+        import pathlib
+
+        from tutti._project.project_file import read_project
+
+        return read_project(pathlib.Path(path)).edition != 2
     return True
 
 

@@ -41,7 +41,7 @@ def _store(api: Api, entry: Exported) -> Operation[tuple[str, int]]:
 def _warn_if_not_personal(workflow: Workflow[..., Any], trial_id: str) -> None:
     """The server knows the edition of a project only from production."""
     from tutti._project.editions import source_file
-    from tutti._project.project_file import find_project
+    from tutti._project.layout import find_project
 
     source = source_file(workflow.function)
     if source and not trial_id.startswith("env--") and (project := find_project(os.path.dirname(source))) and project.edition != 1:
