@@ -20,6 +20,7 @@ import subprocess
 import sys
 import time
 from pathlib import Path
+from typing import Any
 
 DATA = Path(os.environ["TUTTI_DATA"])
 POD = os.environ["POD_NAME"]
@@ -30,6 +31,8 @@ VOLUME = Path(sys.argv[0]).parent
 TIMEOUT_SECONDS = 30
 # A join token is valid for an hour.
 JOIN_TOKEN_RENEWAL_SECONDS = 1800
+# An administrator token is valid for 30 days.
+ADMIN_TOKEN_MARGIN_SECONDS = 10 * 86400
 TOKEN_COMMANDS = {
     "join-token": ["node", "token", "--uses", "64"],
     "executor-token": ["executor", "token"],
@@ -137,12 +140,22 @@ def missing_tokens(secret: dict[str, str]) -> list[str]:
     return [key for key in TOKEN_COMMANDS if key not in secret or (key == "join-token" and is_old)]
 
 
-def create_token(key: str) -> None:
-    done = subprocess.run(["tutti", *TOKEN_COMMANDS[key], "-o", "json", "--server", f"unix:{DATA}/admin.sock"],
+def call_member(*arguments: str) -> Any:
+    done = subprocess.run(["tutti", *arguments, "-o", "json", "--server", f"unix:{DATA}/admin.sock"],
                           capture_output=True, text=True, timeout=TIMEOUT_SECONDS, check=False)
     if done.returncode != 0:
-        raise OSError(f"cannot create the {key} yet: {done.stderr.strip()}")
-    write_secret({key: json.loads(done.stdout)["token"]} | ({"join-token-time": str(int(time.time()))} if key == "join-token" else {}))
+        raise OSError(f"cannot run 'tutti {' '.join(arguments)}' yet: {done.stderr.strip()}")
+    return json.loads(done.stdout)
+
+
+def expires_soon(admin_token: str) -> bool:
+    """False for a revoked or expired token, which must not come back."""
+    return any(admin_token.startswith(f"tutti_{listed['id']}_") and listed["expires_at"] / 1000 < time.time() + ADMIN_TOKEN_MARGIN_SECONDS
+               for listed in call_member("token", "list", "--for", os.environ["BOOTSTRAP_ADMIN"])["tokens"])
+
+
+def create_token(key: str) -> None:
+    write_secret({key: call_member(*TOKEN_COMMANDS[key])["token"]} | ({"join-token-time": str(int(time.time()))} if key == "join-token" else {}))
     log(f"stored a new {key}")
 
 
@@ -158,7 +171,10 @@ def update_secret() -> bool:
     if missing_tokens(secret):
         # The members take turns, so that usually only one creates a token.
         time.sleep(5 * INDEX)
-        for key in missing_tokens(call_secret("GET")):
+        secret = call_secret("GET")
+        if "admin-token" in secret and expires_soon(secret["admin-token"]):
+            create_token("admin-token")
+        for key in missing_tokens(secret):
             create_token(key)
     return True
 
