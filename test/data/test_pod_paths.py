@@ -1,4 +1,4 @@
-"""In a pod, dbt and SQLAlchemy do not write to a database file that would be deleted. nightly_pod_types.py has real pods and volumes."""
+"""In a pod, dbt and SQLAlchemy do not write to a database file that would be deleted. test/kubernetes has real pods and volumes."""
 
 import pathlib
 import sqlite3

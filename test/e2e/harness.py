@@ -179,13 +179,13 @@ class EarlierNode(Node):
     program = "tuttid-earlier"
 
 
-def free_address():
+def free_address(host="127.0.0.1"):
     """The port stays bound, so the kernel gives it to nobody else. A node can listen there; until then it refuses."""
     holder = socket.socket()
     atexit.register(holder.close)
     holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    holder.bind(("127.0.0.1", 0))
-    return f"127.0.0.1:{holder.getsockname()[1]}"
+    holder.bind((host, 0))
+    return f"{host}:{holder.getsockname()[1]}"
 
 
 class Cluster(list):

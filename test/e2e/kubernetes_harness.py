@@ -44,7 +44,26 @@ class Kubelet(http.server.ThreadingHTTPServer):
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
 
-class Kubernetes:
+class Api:
+    """The administrator's client. A subclass sets `address`, `tls` and `admin_token`."""
+
+    def call(self, method, path, body=None):
+        headers = {"Authorization": f"Bearer {self.admin_token}",
+                   "Content-Type": "application/merge-patch+json" if method == "PATCH" else "application/json"}
+        with contextlib.closing(http.client.HTTPSConnection(self.address, timeout=PATIENCE, context=self.tls)) as connection:
+            connection.request(method, path, body and json.dumps(body), headers)
+            response = connection.getresponse()
+            return response.status, response.read()
+
+    def ok(self, method, path, body=None):
+        status, text = self.call(method, path, body)
+        assert status < 300, text
+        return json.loads(text)
+
+
+class Kubernetes(Api):
+    admin_token = "admin-token"
+
     def __init__(self, folder, stack):
         self.folder = folder
         self.stack = stack
@@ -89,27 +108,18 @@ class Kubernetes:
         with contextlib.suppress(OSError):
             return self.call("GET", "/readyz")[0] == 200
 
-    def call(self, method, path, body=None):
-        headers = {"Authorization": "Bearer admin-token",
-                   "Content-Type": "application/merge-patch+json" if method == "PATCH" else "application/json"}
-        with contextlib.closing(http.client.HTTPSConnection(self.address, timeout=PATIENCE, context=self.tls)) as connection:
-            connection.request(method, path, body and json.dumps(body), headers)
-            response = connection.getresponse()
-            return response.status, response.read()
-
-    def ok(self, method, path, body=None):
-        status, text = self.call(method, path, body)
-        assert status < 300, text
-        return json.loads(text)
+    def create_namespace(self, labels):
+        name = f"jobs-{next(self.numbers)}"
+        self.ok("POST", "/api/v1/namespaces", {"metadata": {"name": name, "labels": labels or {}}})
+        self.ok("POST", f"/api/v1/namespaces/{name}/serviceaccounts", {"metadata": {"name": "default"}})
+        return name
 
 
 class Namespace:
     def __init__(self, api, labels=None):
         self.api = api
-        self.name = f"jobs-{next(api.numbers)}"
+        self.name = api.create_namespace(labels)
         self.path = f"/api/v1/namespaces/{self.name}"
-        api.ok("POST", "/api/v1/namespaces", {"metadata": {"name": self.name, "labels": labels or {}}})
-        api.ok("POST", f"{self.path}/serviceaccounts", {"metadata": {"name": "default"}})
         api.ok("POST", f"{RBAC}/namespaces/{self.name}/roles", {"metadata": {"name": "tutti"}, "rules": RULES})
         self.grant_role()
         self.options = ("--kubernetes-api", f"https://{api.address}", "--kubernetes-namespace", self.name,

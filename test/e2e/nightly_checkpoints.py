@@ -1,17 +1,13 @@
 """Checkpoints that move between machines."""
 
 import contextlib
-import json
 
-from checkpoint_harness import SECOND_TRY, check_resumed, resuming_script
+from checkpoint_harness import check_resumed, resuming_script
 from executor_harness import Executor, executor_port, make_token
 from files_harness import Run
 from harness import Cluster, Node, eventually
 from isolation_harness import job
-from login_harness import LoginNode
 from minio_harness import Minio
-from pod_harness import running_kubelet, running_platform
-from pod_images import SHELL_IMAGE
 
 
 def test_a_step_resumes_on_another_executor_from_s3(tmp_path):
@@ -43,27 +39,3 @@ def test_a_step_resumes_on_another_member_without_a_blob_store(tmp_path):
         check_resumed(run)
     finally:
         cluster.stop()
-
-
-def test_a_larger_pod_resumes_and_gets_cache_hits(tmp_path):
-    def push(**pod):
-        step = {"id": "a", "type": "shell", "script": SECOND_TRY, "retry": {"errors": 0}, "cache": "1h", "kubernetes": {"image": SHELL_IMAGE} | pod}
-        node.push("tutti: 1\nworkflow: " + json.dumps({"id": "pod", "jobs": [{"job": step}]}))
-
-    def resumes(**pod):
-        push(**pod)
-        node.tutti("restart", "pod", 1, "--version", "latest")
-        return node.tutti("watch", "pod", 1, code=None).returncode == 0
-
-    with running_platform(tmp_path, "tutti") as platform, running_kubelet(platform) as kubelet:
-        node = LoginNode(tmp_path, *kubelet.node_options(), "--shards", 2)
-        try:
-            push(env={"RATE": "1"})
-            node.tutti("run", "pod", code=1)
-            assert not resumes(env={"RATE": "2"})
-            assert resumes(env={"RATE": "2"}, memory="512Mi", pod={"spec": {"tolerations": [{"key": "large", "operator": "Exists"}]}})
-            push(env={"RATE": "2"}, memory="1Gi")
-            node.tutti("run", "pod")
-            assert node.get("/workflows/pod/instances/2/steps/a")["cache"]["status"] == "HIT"
-        finally:
-            node.stop()

@@ -47,20 +47,23 @@ class Postgres:
     user = "etl"
     password = "pg-s3cret/+'word"
 
-    def __init__(self, port=None):
+    def __init__(self, port=None, host="127.0.0.1"):
         if not (INSTALLATION / PROGRAMS).exists():
             pytest.skip("PostgreSQL is not installed; run tools/dev/setup --tests")
         self.programs, template, self._account = _initialize()
         self.directory = _private_directory(self._account)
         subprocess.run(["cp", "-a", template, self.directory], check=True)
-        self.port = port or int(free_address().rpartition(":")[2])
-        self.url = f"postgresql://{self.user}@127.0.0.1:{self.port}/postgres"
+        with (self.directory / "data/pg_hba.conf").open("a") as rules:
+            rules.write(f"host all all {host}/24 scram-sha-256\n")
+        self.host = host
+        self.port = port or int(free_address(host).rpartition(":")[2])
+        self.url = f"postgresql://{self.user}@{host}:{self.port}/postgres"
         self.start()
 
     def start(self):
         with (self.directory / "log").open("a") as log:
             self.process = subprocess.Popen(
-                [self.programs / "postgres", "-D", "data", "-h", "127.0.0.1", "-p", str(self.port), "-k", self.directory, "-c", "fsync=off",
+                [self.programs / "postgres", "-D", "data", "-h", self.host, "-p", str(self.port), "-k", self.directory, "-c", "fsync=off",
                  "-c", "jit=off", "-c", "timezone=UTC"], cwd=self.directory, stdout=log, stderr=log, **self._account)
         eventually(self._is_ready, PATIENCE)
 

@@ -1,59 +1,15 @@
-"""Process steps in pods. nightly_pods.py has the failures, and test/data/nightly_pod_types.py the other step types."""
+"""The settings of process steps in pods. test/kubernetes runs such steps."""
 
 import json
 import subprocess
 
 import pytest
-from files_harness import Run, archive, push, reference
+from files_harness import Run, push
 from harness import BIN, PATIENCE, free_address
 from isolation_harness import job
-from login_harness import LoginNode
-from pod_harness import attempt_of, pod_job, running_kubelet, running_platform, wait_for_log
-from secret_harness import set_secret
+from pod_harness import pod_job
 
 LISTEN = free_address()
-SCRIPT = """
-cat "$TUTTI_BUNDLE/greeting" in.txt > out.txt
-echo "$PASSWORD $FROM_IMAGE $FROM_POD $day as $(id -u) $USER"
-ls /usr/bin/tuttid 2> /dev/null
-env
-seq 2000
-echo '{"rows": 5}' > "$TUTTI_OUTPUT"
-echo ready
-until [ -e /scratch/continue ]; do sleep 0.1; done
-"""
-
-
-def test_a_shell_step_runs_in_a_pod_as_on_a_node(tmp_path):
-    code = archive({"greeting": "hello\n"})
-    pod = {"cpu": 1, "memory": "512Mi", "gpu": 1, "env": {"FROM_POD": "too"},
-           "pod": {"spec": {"volumes": [{"name": "scratch", "emptyDir": {}}],
-                            "containers": [{"volumeMounts": [{"name": "scratch", "mountPath": "/scratch"}]}]}}}
-    with running_platform(tmp_path) as platform, running_kubelet(platform) as kubelet:
-        kubelet.space.api.ok("POST", f"{kubelet.space.path}/serviceaccounts", {"metadata": {"name": "loader"}})
-        node = LoginNode(tmp_path, *kubelet.node_options(), "--run-as", "ana=41001/loader", "--shards", 2)
-        try:
-            set_secret(node, "password", "s3cret-word")
-            run = Run(node, job("echo world > in.txt", "first", output_files=["in.txt"]),
-                      pod_job(SCRIPT, pod=pod, day="monday", bundle=reference(code), secrets={"PASSWORD": {"secret": "password"}},
-                              input_files={"in.txt": "first/in.txt"}, output_files=["out.txt"]), bundles=[code])
-            wait_for_log(run, "ready")
-            (running,) = kubelet.pods
-            assert running.pod_name in run.why()["message"]
-            assert running.pod_name not in json.dumps(node.get("/executors"))
-            (running.volumes / "scratch/continue").touch()
-            log = run.succeeded().log()
-            assert log.startswith("*** yes too monday as 41001 tutti\n")
-            assert ("\n2000\n" in log, "/usr/bin/tuttid" in log, "TUTTI_POD_" in log) == (True, False, False)
-            assert run.download("a/out.txt").body == b"hello\nworld\n"
-            assert attempt_of(run)["params"]["rows"]["evaluated_result"] == 5
-            assert running.spec["serviceAccountName"] == "loader"
-            assert running.spec["containers"][0]["resources"]["limits"] == {"cpu": "1", "memory": "512Mi", "nvidia.com/gpu": "1"}
-            assert "s3cret-word" not in json.dumps(running.manifest)
-            assert "isolation-unavailable" not in running.output()
-            kubelet.wait_until_empty()
-        finally:
-            node.stop()
 
 
 @pytest.mark.parametrize("keys", [{"type": "shell", "script": "true", "kubernetes": {"image": "trainer", "executor": True}},

@@ -2,7 +2,6 @@
 
 import json
 import os
-import pathlib
 import shutil
 import signal
 import sys
@@ -13,8 +12,7 @@ from executor_harness import Executor, executor_port, make_token
 from harness import Node
 from isolation_harness import need_namespaces
 from login_harness import LoginNode
-from pod_harness import running_kubelet, running_platform
-from pod_images import python_libraries
+from pod_harness import PYTHON_IMAGE, PodNamespace
 from role_harness import User
 
 SOURCE = """
@@ -114,21 +112,16 @@ def test_on_an_executor(new_node, tmp_path):
         executor.stop(signal.SIGTERM)
 
 
-def test_a_queue_in_pods(tmp_path):
-    with running_platform(tmp_path) as platform, running_kubelet(platform) as kubelet:
-        # Airflow is mounted, because Podman may have to copy the image for each container.
-        prefix = os.path.realpath(sys.prefix)
-        kubelet.images.make_with_python("localhost/python", pathlib.Path(sys.base_prefix, "bin/python3"), python_libraries(pathlib.Path(PYTHON)))
-        pod = (f'[queues.remote.kubernetes]\nimage = "localhost/python"\npod.spec.volumes = [{{name = "airflow", hostPath.path = "{prefix}"}}]\n'
-               f'pod.spec.containers = [{{volumeMounts = [{{name = "airflow", mountPath = "{prefix}", readOnly = true}}]}}]\n')
-        node = Node(tmp_path, *kubelet.node_options(), "--kubernetes-pod-fields", "default,spec.volumes.hostPath", "--shards", 2)
-        try:
-            load(node, variables=VARIABLES)
-            tutti(node, "push", make_folder(tmp_path, main=SOURCE, settings=SETTINGS + pod))
-            run_main(node)
-            assert len(kubelet.pods) == 4  # Two pokes and two tries.
-        finally:
-            node.stop()
+def test_a_queue_in_pods(new_node, tmp_path):
+    prefix = os.path.realpath(sys.prefix)
+    pod = (f'[queues.remote.kubernetes]\nimage = "{PYTHON_IMAGE}"\npod.spec.volumes = [{{name = "airflow", hostPath.path = "{prefix}"}}]\n'
+           f'pod.spec.containers = [{{volumeMounts = [{{name = "airflow", mountPath = "{prefix}", readOnly = true}}]}}]\n')
+    with PodNamespace() as space:
+        node = new_node(Node, *space.node_options())
+        load(node, variables=VARIABLES)
+        tutti(node, "push", make_folder(tmp_path, main=SOURCE, settings=SETTINGS + pod))
+        run_main(node)
+        assert len(space.created_pods()) == 4  # Two pokes and two tries.
 
 
 def test_on_a_schedule(new_node, tmp_path):

@@ -1,7 +1,6 @@
-"""Dynamic workflows with authentication, three members, S3 and a sandboxing executor, in pods, and with data steps."""
+"""Dynamic workflows with authentication, three members, S3 and a sandboxing executor, and with data steps."""
 
 import contextlib
-import pathlib
 import random
 import signal
 
@@ -11,7 +10,6 @@ from harness import Cluster, eventually
 from isolation_harness import need_namespaces
 from login_harness import LoginNode
 from minio_harness import Minio
-from pod_harness import running_kubelet, running_platform
 from test_project import cli, write
 
 import tutti
@@ -24,7 +22,7 @@ def extend(path: pathlib.Path | None) -> pathlib.Path:
     pathlib.Path("data").write_bytes((path.read_bytes() if path else b"") + random.randbytes(100_000))
     return pathlib.Path("data")
 
-@tutti.workflow(dynamic=True, step_defaults=DEFAULTS)
+@tutti.workflow(dynamic=True)
 def growing(rounds: int, waits: bool) -> bytes:
     random.seed(1)
     path = None
@@ -56,7 +54,7 @@ def totals(source: str) -> list[int]:
 
 def test_a_run_survives_the_loss_of_each_member(tmp_path):
     need_namespaces()
-    write(tmp_path, {"project/flow.py": FLOW.replace("DEFAULTS", "{}")})
+    write(tmp_path, {"project/flow.py": FLOW})
     with contextlib.ExitStack() as stack:
         stack.callback((minio := Minio(tmp_path)).stop)
         minio.make_bucket("blobs")
@@ -79,20 +77,6 @@ def test_a_run_survives_the_loss_of_each_member(tmp_path):
         assert client.get_run("growing", 1).result(180) == random.Random(1).randbytes(300_000)
         assert [call["status"] for call in calls(client, run)] == ["SUCCEEDED"] * 6
         assert minio.keys("blobs", "growing/1/")
-
-
-def test_the_function_and_its_calls_run_in_pods(tmp_path):
-    write(tmp_path, {"project/flow.py": FLOW.replace("DEFAULTS", repr({"kubernetes": {"image": "localhost/python"}}))})
-    with running_platform(tmp_path, "tutti-uv") as platform, running_kubelet(platform) as kubelet:
-        platform[1].make_with_python("localhost/python", pathlib.Path("/usr/bin/python3"))
-        node = LoginNode(tmp_path, *kubelet.node_options(), "--process-slots", 0, "--shards", 1)
-        try:
-            node.tutti("push", tmp_path / "project/flow.py")
-            run = tutti.Client(node.url, token=node.admin_token).submit("growing", {"rounds": 2, "waits": False})
-            assert run.result(300) == random.Random(1).randbytes(200_000)
-            assert len(kubelet.pods) >= 3
-        finally:
-            node.stop()
 
 
 def test_sql_and_copy_steps_are_calls(node, tmp_path):
