@@ -7,8 +7,8 @@ namespace {
 
 class loader_world : public keyed_world {
 public:
-  explicit loader_world(const std::string& settings) {
-    push(settings + "\nstart_on: {landed: {day: $day, path: $file}}\n" + one_noop());
+  explicit loader_world(const std::string& settings, const std::string& job = "input: $file") {
+    push(settings + "\nstart_on: {landed: {day: $day, path: $file}}\n" + one_noop(job));
   }
 
   void land(int day, const std::string& path) {
@@ -62,8 +62,9 @@ TEST_CASE("a backfill loads the files that arrived while the trigger was off") {
 TEST_CASE("a date without an event is not filled from a fixed file") {
   for (const auto* settings : {"", "file: /in/sample.csv", "root: /in\nfile: $root/20230101.csv"}) {
     loader_world w{settings};
-    CHECK_MESSAGE(w.rejects(2, "no date of the range has one"), settings);
+    CHECK_MESSAGE(w.rejects(2) == (*settings != '\0'), settings);
     w.land(1, "a.csv");
+    CHECK_MESSAGE(w.rejects(2, "no date of the range has one"), settings);
     w.land(3, "c.csv");
     CHECK(w.plan(1, 3, "again").warnings
           == std::vector<std::string>{
@@ -144,6 +145,17 @@ TEST_CASE("a backfill runs a window of weeks once for each week") {
   w.backfill(4, 16);
   CHECK(w.instances() == 3);
   CHECK(w.planned(2, 23) == "done done done missing");
+}
+
+TEST_CASE("a key that no step reads neither skips nor rejects a date") {
+  loader_world w{"", "profile: $day"};
+  w.land(1, "a.csv");
+  w.land(1, "b.csv");
+  const auto plan = w.plan(1, 2, "again");
+  REQUIRE(!plan.refusal);
+  CHECK(plan.warnings.at(0).starts_with("the backfill has no value for [file]"));
+  w.start_plan(plan);
+  CHECK(w.run(4) == "SUCCEEDED");
 }
 
 } // namespace tutti::scenario

@@ -610,10 +610,10 @@ TEST_CASE("a backfill of a weekly rollup has the week of its date, and the key o
   CHECK(w.planned(7, 9) == "done done missing");
 }
 
-TEST_CASE("a key without a value gives a start a warning, and a backfill is rejected") {
+TEST_CASE("a start or a backfill that leaves a key without a value gets a warning") {
   keyed_world w;
   w.push("start_on: {raw: {day: $day, region: $region}}\n" + one_noop());
-  CHECK(w.plan(1, 1).refusal.value_or(error{}).message.find("-p region=") != std::string::npos);
+  CHECK(w.plan(1, 1).warnings.at(0).starts_with("the backfill has no value for [region]"));
   CHECK(w.tells("no value for [region]", w.start_day(1)));
   CHECK(
     !w.tells("no value for", w.start_day(1, R"(, "region": {"type": "STRING", "value": "eu"})")));

@@ -6,11 +6,13 @@
 #include "runtime/engine/signal/state.hpp"
 #include "runtime/engine/start/key_defaults.hpp"
 #include "runtime/engine/start/key_params.hpp"
+#include "runtime/model/json.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
 #include <set>
 
 namespace tutti::engine::views {
@@ -31,6 +33,24 @@ bool is_done_or_busy(const key_record& record) {
   return record.is_busy() || (record.last && record.last->state == time_state::succeeded);
 }
 
+/// The names that occur nowhere outside the triggers, not even in a script or a query.
+std::set<std::string> unread_keys(const model::workflow& definition,
+                                  const std::vector<std::string>& names) {
+  std::set<std::string> unread{names.begin(), names.end()};
+  if (unread.empty())
+    return unread;
+  model::workflow body;
+  body.params = definition.params;
+  body.steps = definition.steps;
+  auto words = model::json_text(body);
+  std::ranges::replace_if(
+    words, [](unsigned char c) { return c != '_' && std::isalnum(c) == 0; }, ' ');
+  std::erase_if(unread, [&](const auto& name) {
+    return words.find(' ' + name + ' ') != std::string::npos;
+  });
+  return unread;
+}
+
 } // namespace
 
 recorded_keys::recorded_keys(const shard_reader& from, const model::workflow& definition,
@@ -40,7 +60,8 @@ recorded_keys::recorded_keys(const shard_reader& from, const model::workflow& de
     plan_(plan),
     id_(plan.workflow.workflow_id),
     rows_(from.of(workflow_entity(id_))),
-    names_(defaulted_keys(definition, plan.asked.run_params)) {}
+    names_(defaulted_keys(definition, plan.asked.run_params)),
+    unread_(unread_keys(definition, names_)) {}
 
 result<bool> recorded_keys::apply(expected_keys& keys, backfill_slot& slot) {
   // The sweep of a large backfill owns its times before it has listed them.
@@ -138,11 +159,12 @@ result<recorded_keys::key_role> recorded_keys::role_of(const std::string& name) 
   const auto is_usual = [&](std::size_t count) { return count > 1 && 2 * count > dates.size(); };
   // A second file of a date is a correction, unless most dates have several.
   const auto has_files = !date_counts.empty() && is_file_name(date_counts.begin()->first);
+  const auto has_default = default_of_key(definition_, {}, name, 0) != "";
   auto& role = roles_[name];
   if (has_files ? default_count > 1 && is_usual(divided_count)
                 : is_usual(count_max) || (default_count > 1 && divided_count > 0))
     role = key_role::part;
-  else if (count_max == 1 && dates.size() >= delivery_dates_min)
+  else if ((has_files && !has_default) || (count_max == 1 && dates.size() >= delivery_dates_min))
     role = key_role::delivery;
   return role;
 }
@@ -159,8 +181,10 @@ result<std::vector<std::string>> recorded_keys::keys_from_events(const backfill_
     // A pattern covers all files of its date.
     if (!is_fixed && (records.empty() || (planned && planned->find('*') != std::string::npos)))
       continue;
-    const auto role = TUTTI_TRY(planned == "" ? result<key_role>{key_role::delivery}
-                                              : role_of(name));
+    if (records.size() != 1 && unread_.contains(name))
+      continue;
+    const auto role = TUTTI_TRY(
+      planned == "" && !records.empty() ? result<key_role>{key_role::delivery} : role_of(name));
     const auto is_file = is_file_name(planned.value_or(""))
                          || (!records.empty()
                              && is_file_name(recorded_value(records.front(), name)));

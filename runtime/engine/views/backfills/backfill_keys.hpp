@@ -3,6 +3,7 @@
 #include "runtime/engine/views/backfills/backfill.hpp"
 
 #include <map>
+#include <set>
 
 namespace tutti::engine::views {
 
@@ -44,6 +45,7 @@ private:
   const std::string& id_;
   const row_reader& rows_;
   std::vector<std::string> names_; ///< the keys that the request does not set
+  std::set<std::string> unread_;   ///< those of them that a run does not need
   std::vector<std::string> skipped_;
   std::string skipped_key_;
   std::map<std::string, key_role> roles_;
