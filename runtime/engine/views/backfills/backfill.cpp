@@ -5,6 +5,7 @@
 #include "runtime/engine/keys/expected_times.hpp"
 #include "runtime/engine/start/key_params.hpp"
 #include "runtime/engine/views/backfills/backfill_keys.hpp"
+#include "runtime/engine/views/backfills/withdrawn_outputs.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/signals/input_mapping.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
@@ -115,6 +116,7 @@ result<backfill_plan> plan_backfill(const shard_reader& from, backfill_request a
   TUTTI_TRY(add_backfill_page(plan, recorded, source));
   TUTTI_TRY(add_plan_warnings(from, plan, source.definition));
   recorded.finish();
+  warn_about_withdrawals(from, plan);
   return plan;
 }
 
