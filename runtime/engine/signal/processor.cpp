@@ -2,6 +2,7 @@
 
 #include "runtime/engine/deployment/receiver.hpp"
 #include "runtime/engine/machine/slice_budget.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/signal/checks.hpp"
 #include "runtime/engine/signal/declarations.hpp"
@@ -17,6 +18,7 @@
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/signals/table_names.hpp"
 
 #include <boost/json/object.hpp>
 #include <boost/json/value.hpp>
@@ -60,8 +62,14 @@ public:
   status on(const announce_signal& x) {
     auto& name = mem_.name();
     stored_signal next{x.what, x.request, x.producer};
-    if (x.by && x.by->position < 0)
+    if (x.by && x.by->position < 0) {
+      const auto marker = TUTTI_TRY(read_row<std::int64_t>(table_marker_key(name)));
+      if (!marker && mem_.state.latest > 0) {
+        answer_step(*x.by, -1, 0);
+        return unit{};
+      }
       next.request = table_write_request;
+    }
     next.what.name = name;
     next.what.create_time = ctx_.now;
     if (next.what.request_time == 0)
@@ -309,6 +317,9 @@ private:
     auto number = x.what.seq_id;
     write_row(rows::signal_instance(name, number), x);
     write_row(rows::signal_request(name, x.what.instance_id), number);
+    if (number == 1 && model::is_table_signal(name)
+        && (x.request == table_write_request || all_speak(protocol_6, ctx_)))
+      write_row(table_marker_key(name), number);
     if (x.what.params)
       for (auto& [param, value] : *x.what.params)
         write_bytes(rows::signal_value(name, param, index_text(value), number), {});

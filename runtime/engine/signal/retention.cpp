@@ -104,6 +104,10 @@ result<time_ms> last_write_of_unused_table(const signal_memory& mem, const surro
 
 } // namespace
 
+std::string table_marker_key(std::string_view name) {
+  return rows::signal_request(name, ""); // No event has an empty ID.
+}
+
 status plan_forgetting(signal_memory& mem, const surroundings& around, outcome& out) {
   auto& state = mem.state;
   auto kept_ms = around.options->signal_retention_ms;
@@ -178,6 +182,8 @@ result<bool> erase_signal_rows(signal_memory& mem, const surroundings& ctx, outc
   if (state.forget_due != 0)
     out.timers.push_back({false, timer_kind::deletion, state.forget_due, 0});
   state = {};
+  if (model::is_table_signal(mem.name()))
+    out.rows.push_back({table_marker_key(mem.name()), std::nullopt});
   out.rows.push_back({rows::signal(mem.name()), std::nullopt});
   return true;
 }

@@ -11,6 +11,10 @@ namespace tutti::engine {
 /// Stored: the `request` of an event that stands for a reported write.
 inline constexpr std::string_view table_write_request = "table write";
 
+/// The row that makes a signal a table. A signal of such a name that began before protocol 6 lacks
+/// it, and gets no events for writes.
+std::string table_marker_key(std::string_view name);
+
 /// Arms the timer if there is none and something will have to go. For the end of each decision.
 status plan_forgetting(signal_memory& memory, const surroundings& around, outcome& out);
 
