@@ -55,7 +55,6 @@ public:
     out_.properties = std::move(properties_);
     const auto params = std::move(params_).take();
     in_.workflow_params = &params;
-    in_.has_calendar = in_.strict && root_.value.find("calendar");
     note_trigger_signals();
     out_.workflow.params = params;
     out_.workflow.steps = read_level(jobs_, dag_, where_, in_);

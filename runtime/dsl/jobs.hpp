@@ -32,7 +32,6 @@ struct reading {
   std::vector<model::step> job_hooks{};
   std::size_t job_depth = 0; ///< 1 while a top-level job is read, and more inside it
   bool in_defaults = false;  ///< the job stands for a key `defaults` that is known to be a setting
-  bool has_calendar = false;
 };
 
 /// Reads a whole document of either format. A strict one is rewritten.

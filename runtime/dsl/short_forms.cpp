@@ -11,6 +11,7 @@
 #include "runtime/dsl/yaml_json.hpp"
 #include "runtime/model/durations.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/signals/awaited_days.hpp"
 #include "runtime/model/time_trigger_date.hpp"
 
 #include <boost/json/value.hpp>
@@ -312,45 +313,41 @@ json::value signal_condition(const param_key& key, const entry& item, const path
                       {"operator", compares ? value.key.text : "="}};
 }
 
-/// The params of one event, or of each day of a window.
-std::vector<json::object> signal_params(const entry& signal, const path& where,
-                                        const form_context& ctx, bool waits) {
+json::object signal_entry(const entry& signal, const path& where, const form_context& ctx,
+                          bool waits) {
   const path named{where, signal.key.text};
-  std::vector<json::object> events(1);
+  json::object params;
+  json::object offsets;
   for (const auto& item : signal.value.entries) {
     const path here{named, item.key.text};
     const auto key = parse_param_key(item.key, here, ctx.in.out);
     if (!key)
       continue;
-    auto values = waits ? read_awaited_window(item, here, ctx) : std::nullopt;
-    if (!values)
-      values.emplace().push_back(waits ? signal_condition(*key, item, here, ctx)
-                                       : signal_param(*key, item, here, ctx, false));
-    if (values->size() > 1 && events.size() > 1) {
-      ctx.in.out.add(item.key.at, here, "only one param of a signal can have a window");
-      break;
+    if (const auto window = waits ? read_awaited_range(item, here, ctx) : std::nullopt) {
+      params[key->name] = json::object{{"param", json::object{{"expression", window->key}}},
+                                       {"operator", "="}};
+      offsets[key->name] = json::array{window->from, window->to};
+    } else {
+      params[key->name] = waits ? signal_condition(*key, item, here, ctx)
+                                : signal_param(*key, item, here, ctx, false);
     }
-    for (const auto& event : std::exchange(events, {}))
-      for (const auto& value : *values)
-        events.emplace_back(event)[key->name] = value;
   }
-  return events;
+  json::object made{{"name", signal.key.text}};
+  if (params.empty())
+    return made;
+  made[waits ? "match_params" : "params"] = std::move(params);
+  if (waits)
+    made["any_date_format"] = true;
+  if (!offsets.empty())
+    made["offsets"] = std::move(offsets);
+  return made;
 }
 
 json::value signal_list(const node& x, const path& where, const form_context& ctx, bool waits) {
-  const auto* params_field = waits ? "match_params" : "params";
   json::array all;
   for (const auto& map : one_or_many(x))
     for (const auto& signal : map.entries)
-      for (auto& params : signal_params(signal, where, ctx, waits)) {
-        json::object made{{"name", signal.key.text}};
-        const auto has_conditions = waits && !params.empty();
-        if (!params.empty())
-          made[params_field] = std::move(params);
-        if (has_conditions)
-          made["any_date_format"] = true;
-        all.push_back(std::move(made));
-      }
+      all.push_back(signal_entry(signal, where, ctx, waits));
   return all;
 }
 
@@ -440,7 +437,10 @@ bool is_signal_map(const node& x) {
 }
 
 json::value read_wait_for(const node& x, const path& where, const form_context& ctx) {
-  return signal_list(x, where, ctx, true);
+  auto days = model::expand_awaited_days(signal_list(x, where, ctx, true).get_array());
+  if (!days)
+    ctx.in.out.add(x.at, where, days.error().message);
+  return days ? std::move(*days) : json::array{};
 }
 
 json::value read_announce(const node& x, const path& where, const form_context& ctx) {

@@ -5,6 +5,7 @@
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/decimals.hpp"
 #include "runtime/model/names/default_functions.hpp"
+#include "runtime/model/signals/awaited_days.hpp"
 #include "runtime/params/bracketed.hpp"
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/defaults.hpp"
@@ -574,6 +575,8 @@ result<value> evaluation::ask_host(std::string_view function,
 result<value> evaluation::call(std::string_view function, const std::vector<std::string>& args) {
   if (function == "getFromInstance" && args.size() == 1)
     return instance_field(*around_.instance, args[0], around_.step != nullptr);
+  if (function == model::add_days_function && args.size() == 2)
+    return add_workflow_days(*around_.instance, args[0], args[1]);
   if (function == "getFromStep" && args.size() == 1 && around_.step)
     return step_field(*around_.step, args[0]);
   const auto has_default = function == model::step_or_default && args.size() == 3;

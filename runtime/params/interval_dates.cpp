@@ -3,6 +3,7 @@
 #include "runtime/cron/data_interval.hpp"
 #include "runtime/cron/wall_time.hpp"
 #include "runtime/model/int_seq.hpp"
+#include "runtime/model/signals/signal_keys.hpp"
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/iso_dates.hpp"
 
@@ -93,6 +94,20 @@ result<model::value> interval_date(std::string_view name, const instance_facts& 
     return bad_request("the data interval starts before 1970");
   return name.ends_with("_DATE") ? compact_date(time.local_s / interval_day_s)
                                  : iso_timestamp(time);
+}
+
+result<model::value> add_workflow_days(const instance_facts& instance, const std::string& date,
+                                       const std::string& count) {
+  constexpr std::int64_t count_max = 400;
+  const auto day = model::day_of_key(date);
+  const auto days = parse_long(count);
+  if (!day || !days || *days < -count_max || *days > count_max)
+    return bad_request("cannot add [" + count + "] days to [" + date
+                       + "]: expected a date such as 2026-01-05, and at most 400 days");
+  if (instance.calendar == nullptr)
+    return compact_date(*day + *days);
+  return compact_date(*days == 0 ? instance.calendar->offset(*day + 1, -1)
+                                 : instance.calendar->offset(*day, *days));
 }
 
 } // namespace tutti::params

@@ -21,4 +21,9 @@ bool is_interval_date(std::string_view name);
 result<model::value> interval_date(std::string_view name, const instance_facts& instance,
                                    const default_lookup& others);
 
+/// `params.addDays`. With a calendar, it counts business days, and 0 days after a holiday is the
+/// business day before it.
+result<model::value> add_workflow_days(const instance_facts& instance, const std::string& date,
+                                       const std::string& count);
+
 } // namespace tutti::params

@@ -141,7 +141,7 @@ def test_an_offset_in_wait_for_gets_a_warning(node, value, warns):
 
 @pytest.mark.parametrize(("setting", "value", "error"), [
     ("", "$day-1", ""), ("", "{from: $day-1, to: $day-1}", ""), ("", "{from: $day-6, to: $day, gaps: true}", "move other windows to start_on"),
-    ("calendar: {weekdays: MON-FRI},", "$day-1", "cannot count the business days")])
+    ("calendar: {weekdays: MON-FRI},", "$day-1", ""), ("", "{from: $day-100, to: $day}", "a range of 100 days")])
 def test_an_offset_in_wait_for_counts_days_in_edition_2(node, setting, value, error):
     node.call("POST", "/signals", {"name": "leap", "params": {"day": "2024-02-29"}})
     job = f"{{id: a, type: noop, wait_for: {{leap: {{day: {value}}}}}}}"
@@ -149,6 +149,16 @@ def test_an_offset_in_wait_for_counts_days_in_edition_2(node, setting, value, er
     assert error in node.tutti("push", path, code=4 if error else 0).stderr
     if not error:
         node.tutti("run", "leap")
+
+
+@pytest.mark.parametrize(("offsets", "error"), [
+    ({}, "two integers"), ({"day": [0, "1"]}, "two integers"), ({"day": [1, 0]}, "from is after to"), ({"day": [-2**63, 1]}, "at most 400"),
+    ({"day": [0, 1], "n": [0, 1]}, "only one param"), ({"n": [0, 1]}, "[n] has a window"), ({"day": [0, 1]}, "or a date")])
+def test_invalid_offsets_of_a_dependency_are_rejected(node, offsets, error):
+    signal = {"name": "a", "offsets": offsets, "match_params": {"day": {"operator": "=", "param": {"type": "STRING", "value": "soon"}}}}
+    workflow = {"id": "offsets", "steps": [{"step": {"id": "a", "type": "NoOp", "signal_dependencies": [signal]}}]}
+    response = node.call("POST", "/workflows", {"properties": {"owner": "ana"}, "workflow": workflow})
+    assert (response.status, error in response.body.decode()) == (400, True)
 
 
 @pytest.mark.parametrize(("job", "keys", "hint"), [

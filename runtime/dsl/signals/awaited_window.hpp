@@ -2,13 +2,17 @@
 
 #include "runtime/dsl/short_forms.hpp"
 
-#include <boost/json/array.hpp>
-
-/// The offsets and ranges of `start_on` in `wait_for`, where each day becomes a plain dependency.
+/// The offsets and ranges of `start_on` in `wait_for`.
 namespace tutti::dsl {
 
-/// The conditions for each day, the earliest first. Nothing if the param is not a window.
-std::optional<boost::json::array> read_awaited_window(const entry& param, const path& where,
-                                                      const form_context& ctx);
+struct awaited_range {
+  std::string key{};
+  std::int64_t from = 0;
+  std::int64_t to = 0;
+};
+
+/// Nothing if the param is not a window. An invalid window is reported.
+std::optional<awaited_range> read_awaited_range(const entry& param, const path& where,
+                                                const form_context& ctx);
 
 } // namespace tutti::dsl

@@ -1,6 +1,7 @@
 #include "runtime/engine/protocol/message_protocol.hpp"
 
 #include "runtime/engine/messages/protocol.hpp"
+#include "runtime/model/signals/awaited_days.hpp"
 #include "runtime/model/signals/windows.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/step_types/setting_protocol.hpp"
@@ -29,6 +30,17 @@ bool has_project_subject(const model::step& step) {
          });
 }
 
+bool waits_for_offset(const model::step& step) {
+  const auto adds_days = [](const auto& condition) {
+    const auto& code = condition.second.param.expression;
+    return code && code->starts_with("params." + std::string{model::add_days_function} + "(");
+  };
+  return step.signal_dependencies
+         && std::ranges::any_of(*step.signal_dependencies, [&](const auto& signal) {
+              return signal.match_params && std::ranges::any_of(*signal.match_params, adds_days);
+            });
+}
+
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the params
 bool has_typed_reference(const model::param_map& all) {
   auto found = false;
@@ -46,7 +58,7 @@ std::uint64_t protocol_of_steps(const std::vector<model::step>& steps) {
     protocol = std::max({protocol, protocol_of_type(step.type, step.params),
                          step.cache && step.cache->ignore ? protocol_6 : 1,
                          step.params && has_typed_reference(*step.params) ? protocol_6 : 1,
-                         has_project_subject(step) ? protocol_6 : 1,
+                         has_project_subject(step) || waits_for_offset(step) ? protocol_6 : 1,
                          step.job_template || step.strict_template ? protocol_6 : 1,
                          step.steps ? protocol_of_steps(*step.steps) : 1});
   return protocol;

@@ -3,6 +3,7 @@
 #include "runtime/model/enum_text.hpp"
 #include "runtime/model/json/codec.hpp"
 #include "runtime/model/names/worker_type.hpp"
+#include "runtime/model/signals/awaited_days.hpp"
 #include "runtime/model/signals/start_on.hpp"
 
 #include <algorithm>
@@ -139,6 +140,11 @@ bool read_step_member(json_reader& in, const json_place& at, std::string_view na
   if (!has_member(out.kind, name))
     // Kinds other than `step` take a type and do not care for it.
     return name == "type" || in.unknown(at, list(members_of(out.kind)));
+  if (name == "signal_dependencies" && x.is_array()) {
+    const auto days = expand_awaited_days(x.get_array());
+    return days ? read_member(in, at, name, *days, out) == member_result::read
+                : in.refuse(at, days.error().message);
+  }
   return read_member(in, at, name, x, out) == member_result::read;
 }
 

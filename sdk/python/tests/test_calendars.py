@@ -57,6 +57,15 @@ def test_a_workflow_gets_the_previous_business_day(node, project, dynamic):
     assert node.get(f"/workflows/{workflow.id}/versions/latest")["workflow"]["time_triggers"][0]["business_day"] == -1
 
 
+@pytest.mark.parametrize("dynamic", [False, True])
+def test_a_window_waits_for_business_days(node, project, dynamic):
+    workflow = project(f"def main():\n    tutti.wait_for('rates{dynamic}', day=tutti.Window(tutti.run_date(), -2, -1), wait_timeout=600)",
+                       dynamic=dynamic, calendar={"holidays": ["2026-04-03", "2026-04-06"]})
+    for day in ("2026-04-01", 20260402):
+        node.signal(f"rates{dynamic}", day=day)
+    node.submit(workflow, {"RUN_TS": int(dt.datetime(2026, 4, 7, 6, tzinfo=ZoneInfo("UTC")).timestamp()) * 1000}).result(PATIENCE)
+
+
 def test_a_calendar_takes_dates_with_their_names(node):
     declared = node.declare_signal("quotes", partitions={"day": "daily"}, calendar={"holidays": {dt.date(2026, 4, 3): "Good Friday"}})
     assert declared["calendar"]["holidays"] == ["2026-04-03"]

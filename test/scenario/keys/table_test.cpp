@@ -1,5 +1,6 @@
 /// Tables as signals, their checks by partition, and withdrawals.
 
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/signal/state.hpp"
 #include "runtime/engine/views/catalog/catalog.hpp"
 #include "runtime/engine/views/catalog/unwritten_tables.hpp"
@@ -292,6 +293,52 @@ TEST_CASE("a table lacks neither the holidays of its loader nor inputs that are 
   for (const auto& row : list_partitions(w, {.signal = table_world::table}))
     days += string_at(row, "value") + " ";
   CHECK(days == "20230111 20230110 20230106 ");
+}
+
+TEST_CASE("a backfill warns that it loads a withdrawn day again") {
+  table_world w;
+  w.push("start_on: {landed: {day: $day, path: $file}}\n" + one_job("input: $file"));
+  for (const auto day : {1, 2}) {
+    w.announce("landed", fmt::format(R"({{"day": 2023010{0}, "path": "{0}.csv"}})", day));
+    w.pass(1);
+    w.done("a", day, table_world::report());
+  }
+  REQUIRE(w.withdraw(2));
+  CHECK(w.plan(1, 2).warnings.empty());
+  CHECK(w.plan(1, 2, "again")
+          .warnings.at(0)
+          .starts_with("the output of 2023-01-02 was withdrawn from [table:dwh/orders], and"));
+  w.start_plan(w.plan(2, 2, "again"));
+  w.done("a", 3, table_world::report());
+  CHECK(w.plan(1, 2, "third").warnings.empty());
+}
+
+TEST_CASE("a write adds no event to a signal of that name from before the upgrade") {
+  for (const auto protocol : {engine::protocol_6 - 1, engine::protocol_6}) {
+    table_world w;
+    w.protocol = [protocol] { return protocol; };
+    w.send_day(table_world::table, 1);
+    w.protocol = [] { return engine::protocol_6; };
+    w.send_day(table_world::table, 2);
+    w.load(3);
+    CHECK(w.run() == "SUCCEEDED");
+    CHECK(w.signal(table_world::table).at("seq_id") == (protocol == engine::protocol_6 ? 3 : 2));
+  }
+}
+
+TEST_CASE("the offsets of wait_for count business days, also from a holiday") {
+  for (const auto date : {9, 10}) {
+    table_world w;
+    w.push("calendar: {holidays: [2023-01-09]}\n"
+             + one_noop("wait_for: {raw: {day: {from: $RUN_DATE-2, to: $RUN_DATE}}}"),
+           {.is_strict = true});
+    w.start_day(date);
+    for (const auto day : date == 9 ? std::vector{5, 6} : std::vector{5, 6, 10}) {
+      CHECK(w.run() == "IN_PROGRESS");
+      w.send_day("raw", day);
+    }
+    CHECK(w.run() == "SUCCEEDED");
+  }
 }
 
 } // namespace tutti::scenario

@@ -41,6 +41,7 @@ _EXPORTS = {
     "StepStatus": "client.responses",
     "Stored": "_values.stored",
     "TuttiError": "errors",
+    "Window": "_api.signals",
     "Worker": "_api.worker",
     "Workflow": "_workflow",
     "announce": "_api.signals",
@@ -108,6 +109,7 @@ if TYPE_CHECKING:
     from tutti._api.recorded import sleep as sleep
     from tutti._api.recorded import uuid as uuid
     from tutti._api.signal_event import SignalEvent as SignalEvent
+    from tutti._api.signals import Window as Window
     from tutti._api.signals import announce as announce
     from tutti._api.signals import wait_for as wait_for
     from tutti._api.source import Source as Source

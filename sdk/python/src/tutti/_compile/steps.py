@@ -279,10 +279,10 @@ class StepWriter:
     def _noop(self, node: Node) -> Json:
         params = self._params(node)
         if node.kind == "wait_for":
-            match = {name: {"param": param, "operator": "="} for name, param in params.items()}
-            limit = {name: duration_json(value) for name, value in node.options.items()}
-            dependency = {"name": escape(self._edition.signal_name(node.target)), "match_params": match}
-            return {"type": "NoOp", "signal_dependencies": [dependency | ({"any_date_format": True} if match else {})], **limit}
+            signal, match = escape(self._edition.signal_name(node.target)), {key: {"param": param, "operator": "="} for key, param in params.items()}
+            limit = {name: duration_json(value) for name, value in node.options.items() if name != "offsets"}
+            dates = {name: value for name, value in (("any_date_format", bool(match)), ("offsets", node.options.get("offsets"))) if value}
+            return {"type": "NoOp", "signal_dependencies": [{"name": signal, "match_params": match, **dates}], **limit}
         if setup := node.options.get("teardown_of"):
             return {"type": "NoOp", "lifecycle": "TEARDOWN", "requires_success": [setup.id]}
         if node.options.get("is_setup"):

@@ -132,8 +132,8 @@ class Dispatcher:
         return self._start_job(job, inputs).result()
 
     def call_signal(self, is_wait: bool, signal: str, params: Mapping[str, Any], options: Mapping[str, Any]) -> None:
-        kind: Kind = "wait_for" if is_wait else "announce"
-        self._start(Node(kind, f"{kind}_{signal}", target=signal, options=dict(options)), signal, params, call_site()).result()
+        node = Node("wait_for" if is_wait else "announce", f"{'wait_for' if is_wait else 'announce'}_{signal}", target=signal, options=dict(options))
+        self._start(node, [signal, options["offsets"]] if "offsets" in options else signal, params, call_site()).result()
 
     def _start_function(self, called: Any, args: tuple[Any, ...], kwargs: Mapping[str, Any], site: Site) -> Future[Any]:
         function, (args, kwargs) = called.function, with_results(args, kwargs)

@@ -1,5 +1,6 @@
 package tutti;
 
+import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -8,6 +9,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /** What all kinds of steps have in common. {@code S} is the kind, so that calls can be chained. */
@@ -37,6 +39,38 @@ public abstract sealed class Step<S extends Step<S>> permits Task, Loop, Subwork
       waitFor(other);
     }
     return self();
+  }
+
+  /**
+   * Holds this step until the signal has an event with these parameters. Each is a {@link Value}, a string or an integer. One can be a
+   * {@link Window#range} of days, which waits for an event of each day.
+   */
+  public S waitForSignal(String signal, Map<String, ?> params) {
+    JsonObject dependency = Json.object("name", Sel.escape(signal), "any_date_format", true);
+    new TreeMap<String, Object>(params).forEach((name, value) -> {
+      Json.child(dependency, "match_params").add(name, Json.object("param", awaitedValue(name, value).toParam(this), "operator", "="));
+      if (value instanceof Window window) {
+        Json.child(dependency, "offsets").add(name, Json.GSON.toJsonTree(window.offsets));
+      }
+    });
+    if (!fields.has("signal_dependencies")) {
+      fields.add("signal_dependencies", new JsonArray());
+    }
+    fields.getAsJsonArray("signal_dependencies").add(dependency);
+    return self();
+  }
+
+  private Value<?> awaitedValue(String name, Object value) {
+    if ((value instanceof Window window ? window.rangeKey : value) instanceof Value<?> known) {
+      return known;
+    }
+    if (value instanceof String text) {
+      return Value.of(text);
+    }
+    if (value instanceof Integer || value instanceof Long) {
+      return Value.of(((Number) value).longValue());
+    }
+    throw new DefinitionException("step " + id + ": the signal parameter " + name + " must be a Value, a string, an integer or a plain Window.range");
   }
 
   /** Limits how long an attempt may take. The limit is rounded up to seconds. */

@@ -12,9 +12,18 @@ public final class Window {
   public static final Map<String, Object> ALL = Collections.unmodifiableMap(new TreeMap<>());
 
   final Map<String, Object> settings;
+  // Both are null unless this is a plain range.
+  final Param<?> rangeKey;
+  final List<Integer> offsets;
 
   private Window(Map<String, ?> settings) {
+    this(settings, null, null);
+  }
+
+  private Window(Map<String, ?> settings, Param<?> rangeKey, List<Integer> offsets) {
     this.settings = new TreeMap<>(settings);
+    this.rangeKey = rangeKey;
+    this.offsets = offsets;
   }
 
   /** Reads all partitions in the period of the key. */
@@ -24,7 +33,7 @@ public final class Window {
 
   /** Reads a range of offsets from the key, both inclusive: -6 and 0 are the last seven days. */
   public static Window range(Param<?> key, int from, int to) {
-    return new Window(Map.of("from", reference(key, from), "to", reference(key, to)));
+    return new Window(Map.of("from", reference(key, from), "to", reference(key, to)), key, List.of(from, to));
   }
 
   /** Reads from the start of the enclosing "week", "month", "quarter" or "year" up to an offset from the key. */

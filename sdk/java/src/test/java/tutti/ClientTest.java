@@ -229,7 +229,9 @@ class ClientTest {
   @Test
   void waitTimesOutAndSignalContinuesTheRun() {
     var workflow = Workflow.named("waiting");
-    workflow.noop("wait").field("signal_dependencies", List.of(Map.of("name", "go", "match_params", Map.of())));
+    workflow.noop("wait").waitForSignal("go", Map.of())
+        .waitForSignal("java/days", Map.of("day", Window.range(workflow.param("day", "20240301"), -1, 0), "unit", "$", "n", 1));
+    List.of("2024-02-29", "20240301").forEach(day -> TestNode.CLIENT.signal("java/days", Map.of("day", day, "unit", "$", "n", 1)));
     Run run = TestNode.CLIENT.push(workflow).start();
     assertThrows(WaitTimeoutException.class, () -> run.await(Duration.ofMillis(100)));
     TestNode.CLIENT.signal("go", Map.of("day", 1));
