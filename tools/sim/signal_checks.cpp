@@ -1,6 +1,7 @@
 #include "actors/shard/entity/shard_rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/signal/match.hpp"
+#include "runtime/engine/signal/retention.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/signal/state.hpp"
 #include "runtime/engine/state/workflow.hpp"
@@ -38,7 +39,13 @@ public:
             + std::string{rows::first_text(key)} + " and is over");
     });
     each<engine::stored_signal>('n', [&](auto key, auto& x) { count_instance(key, x); });
-    each<std::int64_t>('r', [&](auto key, auto&) { --known_[std::string{rows::first_text(key)}]; });
+    each<std::int64_t>('r', [&](auto key, auto&) {
+      const std::string name{rows::first_text(key)};
+      if (key != engine::table_marker_key(name))
+        --known_[name];
+      else if (!known_.contains(name))
+        say("table " + name + " has its marker, but no event");
+    });
     each_row('v', [&](auto key, auto) { --values_[std::string{rows::first_text(key)}]; });
     each<engine::signal_state>('g',
                                [&](auto key, auto& x) { check_signal(rows::first_text(key), x); });
