@@ -152,6 +152,15 @@ def test_a_new_duckdb_file_has_the_old_format_and_an_error_names_the_upgrade(cop
         database.execute("create table v (a variant)")
 
 
+@pytest.mark.parametrize("name", ['"Orders"', "main.[Orders]"])
+def test_no_table_silently_gets_quotes_in_its_name(copy, sqlite, name):
+    copy.file('a,b,c\n"1,200","3,400","5,600,700"\n', "1.csv")
+    with pytest.raises(DataError, match=r"write (main\.)?Orders$"):
+        copy({"path": "1.csv"}, sqlite.place(name), mode="append", evolve=True)
+    warnings = copy({"path": "1.csv"}, sqlite.place(name), mode="append")["tutti_warnings"]
+    assert [warning.split()[0] for warning in warnings] == ["[name_quoted]", "[column_guessed]"]
+
+
 def test_files_may_spell_years_and_coordinates_differently(copy, sqlite):
     copy.file("day,lat,version\n3/2/20,33.8820,1.10\n", "1.csv")
     copy.file("day,lat,version\n03/04/2020,33.882,1.1\n2020-03-05,-1.5,1.2\n", "2.csv")

@@ -28,7 +28,7 @@ class Conventions:
         self._file = 0
         self._separators: dict[tuple[int, int], str] = {}  # By file and column.
         self._orders: dict[tuple[int, int], str] = {}
-        self._warned: set[int] = set()
+        self._warned: set[str] = set()  # One option confirms all columns.
         self.date_formats: set[str] = set()  # Those that cells have been read with.
 
     def use_file_of(self, batch: Batch) -> None:
@@ -87,8 +87,8 @@ class Conventions:
         if len(decisions) != 1:
             return ""
         decision, name = decisions.popitem()
-        if index not in self._warned:
-            self._warned.add(index)
+        if option not in self._warned:
+            self._warned.add(option)
             warn("column_guessed", f'the column "{columns[index].name}" is read like "{name}"; to confirm that, set from.{option} to "{decision}"')
         return decision
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import re
 from collections.abc import Iterator
 
 from tutti._data.copy import conversion, newest, retyping
@@ -18,6 +19,8 @@ def make(rows: Rows, target: Target, settings: Settings) -> Plan:
     effect = _effect(target, settings)
     if not rows.columns:
         return Plan(target, rows, rows, [], [], None, effect)
+    if target.columns is None:
+        _check_new_name(settings)
     source, matched, others = _match(rows, target, settings)
     existing = {column.name for column in target.columns or []}
     source = target.adapt(source, matched)
@@ -31,6 +34,17 @@ def make(rows: Rows, target: Target, settings: Settings) -> Plan:
                for index, column in enumerate(rows.columns)]
     order = newest.column_index(rows, key, target, settings) if settings.newest else None
     return Plan(target, source, rows if order is None else newest.select(rows, key, order, target), columns + others, key, order, effect)
+
+
+def _check_new_name(settings: Settings) -> None:
+    """Release 0.4.0, which has no `evolve`, creates such a table."""
+    name = settings.target.table if settings.target else ""
+    bare = re.sub(r'(?<![^.])["`\[]([^"`\]]+)["`\]](?![^.])', r"\1", name)
+    if bare != name:
+        message = f"copy.to.table is not SQL, so the quotes in {name} are part of the new table's name; write {bare}"
+        if settings.evolve:
+            raise DataError(message)
+        warn("name_quoted", message)
 
 
 def _effect(target: Target, settings: Settings) -> str:
@@ -97,7 +111,7 @@ def _with_new_columns(rows: Rows, new: list[int], key: list[int], target: Target
         columns[index] = dataclasses.replace(column, is_untyped=column.is_untyped and settings.evolve and target.marks_untyped and index not in key)
         if column.is_untyped and not columns[index].is_untyped and _keeps_types(settings):
             warn("column_guessed", f'the column "{column.name}" is empty, so it is text in {target.name}, also for later loads; set its type in '
-                                   "copy.columns")
+                                   "copy.columns before the column is created, or alter it afterward")
     if prepared.batches is unprepared.batches or len(new) == len(columns):
         return dataclasses.replace(prepared if len(new) == len(columns) else rows, columns=columns)
 
