@@ -84,13 +84,15 @@ def test_a_table_that_is_only_defined_is_not_announced():
     assert [dataset.table for dataset in lineage.writes] == ["", "dwh/b"]
 
 
-@pytest.mark.parametrize(("query", "is_announced"), [
+@pytest.mark.parametrize(("query", "is_filled"), [
     ("truncate t", False), ("delete from t", False), ("delete from t where day = :day", False),
     ("delete from t where day = :day; insert into t values (:day)", True), ("delete from t where amount < 0", True),
     ("delete from t where id in (select id from cancelled where day = :day)", True),
 ])
-def test_a_table_that_is_only_cleared_is_not_announced(query, is_announced):
-    assert [bool(dataset.table) for dataset in lineage_of(query).writes] == [is_announced]
+def test_a_table_that_is_only_cleared_is_reported_last(query, is_filled):
+    report, _ = lineage_of(f"{query}; insert into log values (1)").to_json(1000)
+    assert [entry["table"] for entry in report["writes"]] == (["dwh/t", "dwh/log"] if is_filled else ["dwh/log", "dwh/t"])
+    assert report.get("cleared_count") == (None if is_filled else 1)
 
 
 @pytest.mark.parametrize("seed", range(30))

@@ -11,6 +11,7 @@
 #include "runtime/engine/step/announcements.hpp"
 #include "runtime/engine/step/dbt_extent.hpp"
 #include "runtime/engine/step/key_reports.hpp"
+#include "runtime/engine/step/later_loads.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/environments/names.hpp"
@@ -22,6 +23,7 @@
 #include <algorithm>
 #include <cctype>
 #include <set>
+#include <span>
 
 namespace tutti::engine {
 
@@ -136,6 +138,30 @@ public:
                               admitted.error().message);
         dataset.partition.reset();
       }
+    return warning;
+  }
+
+  /// Readers must not run between a deletion and the load that it prepares. The last
+  /// `cleared_count` writes only delete rows. Returns a warning, or an empty string.
+  std::string withhold_cleared_tables(const std::vector<model::signal_output>& outputs) {
+    constexpr std::size_t cleared_max = 200;
+    const auto count = static_cast<std::size_t>(
+      model::data_count_of(mem_.state.artifacts, "cleared_count").value_or(0));
+    std::string warning;
+    for (auto& dataset :
+         std::span{report_.writes}.last(std::min({count, report_.writes.size(), cleared_max}))) {
+      if (dataset.table.empty() || explicit_signals(mem_, outputs).contains(dataset.table))
+        continue;
+      const auto name = model::plain_name(dataset.table);
+      const auto load = later_load_of(mem_.run->workflow->workflow.steps, mem_.id.step_id, name);
+      if (load == later_load::unreported)
+        warning = fmt::format("[{}] is not announced, because this step only deletes rows and a "
+                              "later step may load it. To update its readers, announce it in the "
+                              "last step that changes it.",
+                              name);
+      if (load != later_load::none)
+        dataset.table.clear();
+    }
     return warning;
   }
 
@@ -295,6 +321,8 @@ void step_processor::report_datasets(bool has_failed) {
   if (has_failed && has_checks)
     if (auto planned = all_outputs())
       outputs = std::move(*planned);
+  if (const auto withheld = reporter.withhold_cleared_tables(outputs); !withheld.empty())
+    step_attempt{*this}.warn(warning_reason::data_report, withheld);
   reporter.send_links();
   reporter.send_checks(outputs);
   state.pending_writes = has_failed ? 0 : reporter.announce_tables(outputs);

@@ -111,6 +111,24 @@ TEST_CASE("a consumer waits for all tables of a loader that was started manually
   }
 }
 
+TEST_CASE("a deletion is announced unless a later step may load the table") {
+  for (const auto& [next, is_announced] :
+       {std::pair{"type: noop", true},
+        {"sql: {connection: dwh, query: 'insert into x_log select * from x'}", true},
+        {"sql: {connection: bi, query: 'insert into x values (1)'}", true},
+        {"sql: {connection: dwh, query: 'INSERT INTO public.X(n) VALUES (1)'}", false},
+        {"copy: {from: {path: /a.csv}, to: {connection: dwh, table: x}, mode: append}", false},
+        {"type: shell, script: ./load", false}}) {
+    dbt_world w;
+    w.push(fmt::format("dag: sequential\njobs: [{{job: {{id: a, type: shell, script: x}}}}, "
+                       "{{job: {{id: b, {}}}}}]",
+                       next));
+    w.build(R"({"artifacts": {"tutti_data": {"cleared_count": 1,
+                "writes": [{"namespace": "db", "name": "x", "table": "dwh/x"}]}}})");
+    CHECK(engine::views::unwritten_table_text(w.reader(), "table:dwh/x").empty() == is_announced);
+  }
+}
+
 TEST_CASE("a table that is written without a connection is explained with its step") {
   dbt_world w;
   w.push_build("x");

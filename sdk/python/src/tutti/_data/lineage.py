@@ -32,6 +32,7 @@ class Lineage:
     writes: dict[Dataset, list[Dataset] | None] = dataclasses.field(default_factory=dict)  # with their inputs, if they are known
     checks: list[Check] = dataclasses.field(default_factory=list)
     descriptions: dict[Dataset, str] = dataclasses.field(default_factory=dict)
+    cleared_count: int = 0  # This many of the last writes only delete rows. The engine knows whether a load follows.
 
     def to_json(self, characters_max: int) -> tuple[Json, str]:
         """Also returns what is lost for lack of space. Details go first, and the written tables last."""
@@ -87,7 +88,7 @@ def _document(lineage: Lineage, description_max: int) -> Json:
     for number, check in enumerate(sorted(lineage.checks, key=_severity)):
         datasets = list(map(_entry, check.datasets)) if max(number, len(check.datasets) - 1) < _SPELLED_OUT else references(check.datasets)
         checks.append(_present(name=check.name, whole=check.is_whole) | {"status": check.status, "message": check.message, "datasets": datasets})
-    return {"reads": entries(reads), "writes": writes} | _present(checks=checks, namespace=namespace)
+    return {"reads": entries(reads), "writes": writes} | _present(checks=checks, namespace=namespace, cleared_count=lineage.cleared_count)
 
 
 def _entry(dataset: Dataset, default_namespace: str = "", description: str = "") -> Json:

@@ -56,7 +56,7 @@ class Flow:
             self._tables[table.name] = table
 
     def lineage(self) -> Lineage:
-        """A table that is only defined or cleared has no signal, because its rows are still to come."""
+        """A table that is only defined has no signal, because its rows are still to come."""
         lineage = Lineage(_lasting(self._reads))
         for name, table in self._tables.items():
             if table.is_filled and not table.is_temporary:
@@ -64,9 +64,10 @@ class Flow:
                 lineage.writes[name] = [other for other in dict.fromkeys(moved + _lasting(table.inputs)) if other != name]
                 # A table that is moved aside for its replacement is no input of the step.
                 lineage.reads += [other for other in moved if other not in self._tables and other not in lineage.reads]
-            elif (table.is_written or not table.original) and not table.is_temporary:
+            elif not (table.is_written or table.original or table.is_temporary):
                 lineage.writes[name._replace(table="")] = None
-        return lineage
+        cleared = [name for name, table in self._tables.items() if table.is_written and not table.is_filled and not table.is_temporary]
+        return dataclasses.replace(lineage, writes=lineage.writes | dict.fromkeys(cleared), cleared_count=len(cleared))
 
     def checked(self) -> list[Dataset]:
         """What a check in the last statement is about: the written tables that it reads, or else all written ones, or else those that it reads."""
