@@ -1,5 +1,6 @@
 #include "runtime/engine/bulk/rerun_sweep.hpp"
 
+#include "runtime/engine/bulk/withdrawn_outputs.hpp"
 #include "runtime/engine/keys/expected_keys.hpp"
 #include "runtime/engine/views/survey/record_dates.hpp"
 
@@ -18,6 +19,16 @@ constexpr time_ms swept_day_ms = 86'400'000;
 result<bool> lacks_run(expected_keys& expected, const missing_time& time) {
   const auto key = TUTTI_TRY(expected.at({.run_ts = time.run_ts, .trigger = time.trigger}));
   return key.missing() ? !key.may_have_run : key.failed();
+}
+
+/// A withdrawal is deliberate, so only a rerun that names its dates undoes it.
+key_need need_with_withdrawals(views::survey::reader& read, const views::survey::key_state& key,
+                               const rerun_scope& scope) {
+  const auto need = need_of(key, scope);
+  const auto is_named = !scope.keys.empty() || (!scope.from.empty() && !scope.to.empty());
+  if (need != key_need::none || !scope.missing || !is_named)
+    return need;
+  return withdrawn_outputs(read, key.workflow_id, key.record).empty() ? need : key_need::missing;
 }
 
 } // namespace
@@ -112,8 +123,9 @@ std::vector<swept_key> rerun_sweep::next(views::survey::reader& read,
     const auto& state = states.of(workflow_id_, std::move(record));
     if (scope_.stale)
       states.check_outputs(state);
-    keys.push_back(
-      {.state = &state, .time = time, .need = time ? key_need::missing : need_of(state, scope_)});
+    keys.push_back({.state = &state,
+                    .time = time,
+                    .need = time ? key_need::missing : need_with_withdrawals(read, state, scope_)});
   }
   is_done_ = !end;
   cursor_ = end.value_or(cursor_);

@@ -1,6 +1,7 @@
 #include "runtime/engine/bulk/selected_partitions.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/engine/bulk/withdrawn_outputs.hpp"
 #include "runtime/engine/views/partitions/key_states.hpp"
 #include "runtime/engine/views/partitions/partitions.hpp"
 #include "runtime/engine/views/partitions/scheduled_partitions.hpp"
@@ -121,7 +122,31 @@ private:
                                                             : scheduled_keys_of(cell);
     if (cell.producer && keys.empty())
       keys.push_back(key_of(cell.producer->workflow_id, cell.producer->record));
+    if (keys.empty())
+      keys = withdrawn_keys_of(cell);
     std::ranges::move(keys, std::back_inserter(selected_[partition_label(cell.params)]));
+  }
+
+  std::vector<producing_key> withdrawn_keys_of(const views::survey::partition_cell& cell) {
+    constexpr std::size_t records_max = 1000;
+    run_input partition{.signal = signal_};
+    for (const auto& [name, value] : cell.params)
+      partition.params.set(name, {value});
+    // The only event that a missing partition can have is its withdrawal.
+    if (views::survey::event_finder{read_}.find(partition, 1).empty())
+      return {};
+    const auto is_its_output = [&](const run_output& output) {
+      return output.signal == signal_
+             && views::survey::has_key_values(output.params, partition.params);
+    };
+    const auto& value = cell.params.begin()->second;
+    std::vector<producing_key> keys;
+    for (const auto& id : producers_)
+      for (const auto& record :
+           read_key_records(read_, id, {.from = value, .to = value}, {}, records_max))
+        if (std::ranges::any_of(withdrawn_outputs(read_, id, record), is_its_output))
+          keys.push_back(key_of(id, record));
+    return keys;
   }
 
   scheduled_partitions& schedule_of(const std::string& id) {

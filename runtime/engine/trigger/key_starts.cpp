@@ -1,6 +1,7 @@
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/signal/members.hpp"
 #include "runtime/engine/trigger/processor.hpp"
+#include "runtime/model/signals/table_names.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -84,7 +85,12 @@ status trigger_processor::check_event(const trigger_state& trigger,
   if (event.chain.size() >= chain_max)
     return bad_request("the repeat has passed through " + std::to_string(chain_max)
                        + " workflows, which is the limit");
-  return has_keys(trigger.definition) ? check_key_event(trigger, event) : status{unit{}};
+  auto usable = has_keys(trigger.definition) ? check_key_event(trigger, event) : status{unit{}};
+  if (!usable && event.params.empty() && model::is_table_signal(event.name))
+    return bad_request(usable.error().message
+                       + ", so no run became stale. Give the writing workflow that param, and "
+                         "backfill this one for the changed dates");
+  return usable;
 }
 
 status trigger_processor::on_keyed_event(trigger_state& trigger, const trigger_signal& signal,

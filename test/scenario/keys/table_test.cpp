@@ -111,6 +111,34 @@ TEST_CASE("check results expire like events") {
   CHECK(w.health() == "ok");
 }
 
+TEST_CASE("a rerun writes a withdrawn day again only if it names the day") {
+  table_world w;
+  w.load(1);
+  w.load(2);
+  REQUIRE(w.withdraw(1));
+  const auto planned = [&](const std::string& fields) {
+    return plan_rerun_of(w, R"("focus": "signal:table:dwh/orders")" + fields)
+      .items.at(0)
+      .keys.count();
+  };
+  const std::string range = R"("from": "2023-01-01", "to": "2023-01-02")";
+  CHECK(planned("") == 0);
+  CHECK(planned(", " + range) == 1);
+  CHECK(planned(R"(, "partitions": [{)" + range + "}]") == 1);
+  w.load(1);
+  CHECK(planned(", " + range) == 0);
+}
+
+TEST_CASE("a write without a partition keeps the days listed, and their readers report it") {
+  table_world w;
+  w.push_mart();
+  w.load(1);
+  w.push(one_job(), {.workflow = "fix"});
+  w.done("a", {w.start("fix"), 0, "fix"}, table_world::report());
+  CHECK(w.partition(1) == "present");
+  CHECK(w.explains("mart", "no run became stale"));
+}
+
 TEST_CASE("a withdrawn event satisfies no wait, and can be sent again") {
   table_world w;
   w.push(one_noop("wait_for: {prices: {day: 20230101}}"));

@@ -143,7 +143,8 @@ exit_code request_withdrawal(const invocation& call, const std::string& signal) 
   print(call, *response,
         "Withdrew " + one_line(signal + " " + compact(params))
           + ". No data was deleted.\nTo see what is stale: " + command
-          + shell_operand(signal, " --run stale") + "\n");
+          + shell_operand(signal, " --run stale") + "\nTo write it again: " + command
+          + shell_operand(signal, " --run all --select DATE") + "\n");
   return exit_code::ok;
 }
 

@@ -8,10 +8,12 @@
 #include "runtime/engine/views/partitions/signal_links.hpp"
 #include "runtime/engine/views/partitions/value_calendar.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
+#include "runtime/model/signals/table_names.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <limits>
 
 namespace tutti::engine::views::survey {
 
@@ -28,6 +30,29 @@ error invalid_grid_cursor(const partition_query& query) {
   return bad_request(fmt::format("the cursor [{:.200}] is not in this grid of signal [{}]; pass "
                                  "the next_cursor of the previous page",
                                  query.cursor, query.signal));
+}
+
+std::string partition_param_of(const model::signal_values& params) {
+  const auto date = std::ranges::find_if(params, [](const auto& param) {
+    return model::day_of_key(model::key_text(param.second)).has_value();
+  });
+  if (date != params.end())
+    return date->first;
+  return params.empty() ? std::string{} : params.begin()->first;
+}
+
+/// Those of the newest event that has any, among the last thousand.
+model::signal_values earlier_event_params(reader& read, const std::string& signal) {
+  model::signal_values params;
+  auto left = 1000;
+  const auto visit = [&](std::string_view, const stored_signal& event) {
+    params = event.what.params.value_or(model::signal_values{});
+    return params.empty() && --left > 0;
+  };
+  const auto [from, to] = rows::signal_instances(signal,
+                                                 std::numeric_limits<std::int64_t>::max() - 1);
+  read.take(scan_rows_back<stored_signal>(read.from.of(signal_entity(signal)), from, to, visit));
+  return params;
 }
 
 class partition_page {
@@ -217,12 +242,11 @@ private:
     param_ = query_.key;
     if (const auto* time = scheme_.time_dimension(); param_.empty() && !dimensions.empty())
       param_ = (time ? *time : dimensions.front()).param;
-    if (param_.empty() && !latest->params.empty()) {
-      const auto date = std::ranges::find_if(latest->params, [](const auto& param) {
-        return model::day_of_key(model::key_text(param.second)).has_value();
-      });
-      param_ = (date == latest->params.end() ? latest->params.begin() : date)->first;
-    }
+    if (param_.empty())
+      param_ = partition_param_of(latest->params);
+    // A manual correction is a write without a partition.
+    if (param_.empty() && model::is_table_signal(query_.signal))
+      param_ = partition_param_of(earlier_event_params(read_, query_.signal));
     calendar_ = value_calendar::declared(scheme_, param_);
     is_declared_ = calendar_ || (!scheme_.time_dimension() && list_dimension());
     return true;
