@@ -39,7 +39,8 @@ std::optional<std::int64_t> period_offset_of(std::string_view text) {
 
 period_calendar::period_calendar(model::period_unit unit, const zone& where,
                                  const std::optional<model::business_calendar>& business_days)
-  : unit_(unit), zone_(where) {
+  : unit_(unit),
+    zone_(where) {
   if (business_days && (unit == model::period_unit::hour || unit == model::period_unit::day))
     business_days_ = std::make_shared<model::business_calendar>(*business_days);
 }
