@@ -108,7 +108,9 @@ class Trial:
             self.connect(name, **self.world.connection(name, self.directory))
 
     def _push(self, file):
-        assert re.sub(r"(tutti: bundle|.*no run has written) .*\n", "", self.node.tutti("push", file).stderr) == ""
+        messages = self.node.tutti("push", file).stderr
+        # The warnings about an input table depend on what the other examples on this node have written.
+        assert re.sub(r"(tutti: bundle |.*\[table:).*\n", "", messages) == "", messages
 
     def _received(self):
         return "".join(f"{line}\n" for line in self.world.received if self.prefix in line)

@@ -29,7 +29,7 @@ def test_overlapping_first_loads_of_a_partition_leave_its_rows_once(kind, reques
 
 def test_overlapping_appends_change_the_columns_once(copy, postgres, tmp_path):
     link = postgres.connection()
-    copy(copy.file("n,empty\n1,\n"), {"connection": link, "table": "evolved"}, mode="append")
+    copy(copy.file("n,empty\n1,\n"), {"connection": link, "table": "evolved"}, mode="append", evolve=True)
     entries = {"from": copy.file("n,empty,new\n1.5,2,3\n"), "to": {"connection": "db", "table": "evolved"}, "mode": "append", "evolve": True}
     with concurrent.futures.ThreadPoolExecutor(2) as pool, psycopg.connect(postgres.url, password=link["options"].get("password")) as other:
         other.execute("lock table evolved in share mode")
