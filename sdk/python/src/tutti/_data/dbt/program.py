@@ -85,6 +85,8 @@ class Dbt:
 
     def locate_database(self) -> None:
         """Asks dbt where its own profile leads, because that is a template, and no artifact has the answer."""
+        if os.path.basename(self._program) != "dbt":
+            return  # A user's wrapper may have side effects, or ignore its arguments.
         lines: list[str] = []
         self.run("debug", "--connection", "--log-format=json", "--log-level=info", "--no-quiet", echo=False, lines=lines)
         matches = [_ADDRESS_LINE.fullmatch(str(_json_object(line).get("info", {}).get("msg"))) for line in lines]
