@@ -91,7 +91,7 @@ def test_a_repository_is_cloned_and_gets_its_packages(project, tmp_path):
     program.chmod(0o755)
     outcome = dbt_host(tmp_path, project=".", git_repo=str(project), git_commit=git("rev-parse", "HEAD~"), program=str(program)).run()
     assert outcome.message == "dbt exited with code 2: Encountered an error: Compilation Error in model a"
-    assert list(map(json.loads, (tmp_path / "calls").read_text().splitlines())) == [[word, "old", True] for word in ("deps", "debug", "build")]
+    assert list(map(json.loads, (tmp_path / "calls").read_text().splitlines())) == [["deps", "old", True], ["build", "old", True]]
 
 
 @pytest.mark.parametrize(("settings", "message"), [
