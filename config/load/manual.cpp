@@ -54,6 +54,7 @@ std::string manual(const std::vector<printed_option>& options) {
     page += "      " + x.help + "\n";
     page += "      Allowed: " + allowed_summary(x) + ". Default: "
             + (x.value.empty() ? "none" : x.value) + ". Variable: " + variable_name(x.name) + ".\n";
+    page += "      Scope: " + std::string{scope_label(x.applies_to)} + ".\n";
   }
   return page;
 }

@@ -19,6 +19,7 @@ struct printed_option {
   std::string value;
   bool in_file = true;
   bool is_choice = false;
+  scope applies_to = scope::machine;
 };
 
 template <class Options>
@@ -28,7 +29,7 @@ std::vector<printed_option> printed(const std::vector<option<Options>>& table,
   lines.reserve(table.size());
   for (const auto& x : table)
     lines.push_back({x.what, std::string{x.name}, std::string{x.section}, std::string{x.help},
-                     x.allowed, x.print(values), x.in_file, x.is_choice});
+                     x.allowed, x.print(values), x.in_file, x.is_choice, x.applies_to});
   return lines;
 }
 

@@ -66,31 +66,35 @@ status validate_step_variables(const node_options& options) {
 
 } // namespace
 
-std::vector<option<node_options>> executor_lines() {
+std::vector<scoped_option<node_options>> executor_lines() {
   using options = node_options;
   constexpr bounds lease_bounds{5000, 3'600'000};
   return {
-    choice<options>(
-      "role", &options::role, {"member", "executor", "pod"},
-      "'member': the node stores data and serves the API. 'executor': it only runs "
-      "step processes for the members in 'join'. See docs/operate/executors.md. 'pod': "
-      "set by Tutti itself in the pod of a step."),
-    text<options>("executor-name", &options::executor_name, 253,
-                  "Name of this executor in lists and attempts. Empty: the host name."),
-    text<options>("executor-listen", &options::executor_listen, 300,
-                  "IP:PORT on which executors connect to this member, over mutual TLS. If set, a "
-                  "step that no node can run waits for an executor. Empty: disabled."),
-    duration<options>("executor-lease", &options::executor_lease_ms, lease_bounds,
-                      "Time after which the attempts of an unreachable executor fail. An executor "
-                      "that reaches no member stops them after half of it. Must be the same on "
-                      "all members."),
-    boolean<options>(
-      "step-relay", &options::step_relay,
-      "Give the steps of this executor its loopback relay as $TUTTI_SERVER, so that their API "
-      "calls survive the loss of a member. Otherwise, they get the URL of the connected member."),
-    boolean<options>("drain-stops-steps", &options::drain_stops_steps,
-                     "After drain-timeout, this executor stops its steps, which are then retried. "
-                     "Otherwise, it leaves them running for its next process to adopt."),
+    {scope::node,
+     choice<options>("role", &options::role, {"member", "executor", "pod"},
+                     "'member': the node stores data and serves the API. 'executor': it only runs "
+                     "step processes for the members in 'join'. See docs/operate/executors.md. "
+                     "'pod': set by Tutti itself in the pod of a step.")},
+    {scope::node,
+     text<options>("executor-name", &options::executor_name, 253,
+                   "Name of this executor in lists and attempts. Empty: the host name.")},
+    {scope::node,
+     text<options>("executor-listen", &options::executor_listen, 300,
+                   "IP:PORT on which executors connect to this member, over mutual TLS. If set, a "
+                   "step that no node can run waits for an executor. Empty: disabled.")},
+    {scope::cluster,
+     duration<options>("executor-lease", &options::executor_lease_ms, lease_bounds,
+                       "Time after which the attempts of an unreachable executor fail. An executor "
+                       "that reaches no member stops them after half of it.")},
+    {scope::node,
+     boolean<options>(
+       "step-relay", &options::step_relay,
+       "Give the steps of this executor its loopback relay as $TUTTI_SERVER, so that their API "
+       "calls survive the loss of a member. Otherwise, they get the URL of the connected member.")},
+    {scope::node,
+     boolean<options>("drain-stops-steps", &options::drain_stops_steps,
+                      "After drain-timeout, this executor stops its steps, which are then retried. "
+                      "Otherwise, it leaves them running for its next process to adopt.")},
   };
 }
 

@@ -29,7 +29,7 @@ struct executor_options {
   bool is_executor() const { return role == "executor" || is_pod(); }
 };
 
-std::vector<option<node_options>> executor_lines();
+std::vector<scoped_option<node_options>> executor_lines();
 
 /// For a node with the role `executor`. Rejects the options that only members use.
 status validate_executor(const node_options& options);

@@ -28,6 +28,6 @@ struct isolation_options {
 struct node_options;
 
 /// The section `isolation` of the table of options.
-std::vector<option<node_options>> isolation_lines();
+std::vector<scoped_option<node_options>> isolation_lines();
 
 } // namespace tutti::config

@@ -153,8 +153,9 @@ result<std::string> token_of(const node_options& options) {
 
 const std::vector<option<node_options>>& node_table() {
   using namespace sections;
-  static const lines table = [] {
-    lines all = top_lines();
+  static const auto table = [] {
+    std::vector<option<node_options>> all;
+    add_section(all, "", top_lines());
     add_section(all, "log", log_lines());
     add_section(all, "server", server_lines());
     add_section(all, "auth", login_lines());

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "config/options/scope.hpp"
 #include "config/options/values.hpp"
 #include "runtime/base/error.hpp"
 
@@ -44,6 +45,14 @@ struct option {
   bool in_file = true;
   /// `allowed` lists all valid values.
   bool is_choice = false;
+  scope applies_to = scope::machine;
+};
+
+/// An entry of a section. It cannot be written without a scope.
+template <class Options>
+struct scoped_option {
+  scope applies_to;
+  option<Options> entry;
 };
 
 /// Makes a table line from a reader `text -> result<Value>` and a printer.
@@ -145,10 +154,11 @@ option<Options> path(std::string_view name, std::string Options::*field, std::st
 /// Puts lines under a `[section]` of the file.
 template <class Options>
 void add_section(std::vector<option<Options>>& table, std::string_view section,
-                 std::vector<option<Options>> lines) {
-  for (auto& x : lines) {
-    x.section = section;
-    table.push_back(std::move(x));
+                 std::vector<scoped_option<Options>> lines) {
+  for (auto& [applies_to, entry] : lines) {
+    entry.section = section;
+    entry.applies_to = applies_to;
+    table.push_back(std::move(entry));
   }
 }
 

@@ -6,7 +6,7 @@
 namespace tutti::config::sections {
 
 using self = node_options;
-using lines = std::vector<option<self>>;
+using lines = std::vector<scoped_option<self>>;
 
 inline constexpr bounds process_slots_bounds{1, 10'000};
 inline constexpr std::int64_t kb = 1LL << 10;
