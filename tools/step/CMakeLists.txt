@@ -36,9 +36,11 @@ add_executable(tutti-step
   ${PROJECT_SOURCE_DIR}/actors/executors/process/step_files.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/tree_removal.cpp
   ${PROJECT_SOURCE_DIR}/runtime/base/base64.cpp
+  ${PROJECT_SOURCE_DIR}/runtime/base/error_excerpt.cpp
   ${PROJECT_SOURCE_DIR}/runtime/base/escapes.cpp
   ${PROJECT_SOURCE_DIR}/runtime/base/json_masking.cpp
   ${PROJECT_SOURCE_DIR}/runtime/base/json_syntax.cpp
+  ${PROJECT_SOURCE_DIR}/runtime/base/log_line.cpp
   ${PROJECT_SOURCE_DIR}/runtime/base/masker.cpp)
 target_link_libraries(tutti-step PRIVATE tutti_flags Boost::headers)
 set_target_properties(tutti-step PROPERTIES

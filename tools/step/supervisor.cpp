@@ -51,18 +51,12 @@ std::int64_t to_us(const timeval& time) {
   return std::int64_t{time.tv_sec} * 1'000'000 + time.tv_usec;
 }
 
-/// The output data is scanned unmasked, and masked as JSON when it is complete.
-template <class Hear>
-constexpr bool reads_unmasked = std::is_same_v<Hear, worker::output_scanner>;
-
-template <class Hear>
-void log_piece(std::string_view piece, worker::segment_writer& into, Hear& hear) {
+void log_piece(std::string_view piece, worker::segment_writer& into, worker::last_line& end) {
   if (piece.empty())
     return;
   into.mark_time(now_ms());
   into.append(piece);
-  if constexpr (!reads_unmasked<Hear>)
-    hear.feed(piece);
+  end.feed(piece);
 }
 
 /// A note is not a part of what the job has printed, so it is never quoted as its error.
@@ -151,9 +145,8 @@ void supervisor::refuse(const std::string& why, std::string_view reason) {
   result_.end_time = now_ms();
 }
 
-template <class Hear>
 void supervisor::read_log(worker::unique_fd& from, masker& mask, worker::segment_writer& into,
-                          Hear& hear, int rounds) {
+                          worker::last_line& end, int rounds) {
   char bytes[read_bytes];
   for (int round = 0; from && round < rounds; ++round) {
     const auto n = ::read(from.get(), bytes, sizeof bytes);
@@ -168,12 +161,13 @@ void supervisor::read_log(worker::unique_fd& from, masker& mask, worker::segment
     if (!update_masks())
       continue;
     const std::string_view piece{bytes, static_cast<std::size_t>(n)};
-    if constexpr (reads_unmasked<Hear>)
-      hear.feed(piece);
+    // The output data is scanned unmasked, and masked as JSON when it is complete.
+    if (&from == &job_.out)
+      scanner_.feed(piece);
     if (mask.empty())
-      log_piece(piece, into, hear);
+      log_piece(piece, into, end);
     else
-      log_piece(mask.feed(piece), into, hear);
+      log_piece(mask.feed(piece), into, end);
   }
 }
 
@@ -190,7 +184,7 @@ void supervisor::wait_for_something() {
   if (::poll(ready.data(), ready.size(), wait_ms()) <= 0)
     return;
   if (ready[3].revents)
-    read_log(job_.out, out_mask_, out_log_, scanner_, 4);
+    read_log(job_.out, out_mask_, out_log_, out_end_, 4);
   if (ready[4].revents)
     read_log(job_.err, err_mask_, err_log_, err_end_, 4);
   if (ready[1].revents && link_.accept_daemon())
@@ -490,9 +484,9 @@ void supervisor::drain_logs() {
   // All writers are gone, so what is in the pipes is all there will be. The bound is for a
   // stranger who got hold of a pipe.
   constexpr int rounds_max = 256;
-  read_log(job_.out, out_mask_, out_log_, scanner_, rounds_max);
+  read_log(job_.out, out_mask_, out_log_, out_end_, rounds_max);
   read_log(job_.err, err_mask_, err_log_, err_end_, rounds_max);
-  log_piece(out_mask_.finish(), out_log_, scanner_);
+  log_piece(out_mask_.finish(), out_log_, out_end_);
   log_piece(err_mask_.finish(), err_log_, err_end_);
   if (!result_.terminated)
     log_note(background_.final_note(), err_log_);

@@ -61,9 +61,8 @@ private:
   void take_wait_status(int how);
   void take_warm_report();
   worker::job_cgroups cgroups() const;
-  template <class Hear>
-  void read_log(worker::unique_fd& from, masker& mask, worker::segment_writer& into, Hear& hear,
-                int rounds);
+  void read_log(worker::unique_fd& from, masker& mask, worker::segment_writer& into,
+                worker::last_line& end, int rounds);
   void obey(const daemon_words& said);
   void stay_reachable();
   void watch_deadlines();
@@ -98,6 +97,7 @@ private:
   worker::segment_writer out_log_;
   worker::segment_writer err_log_;
   worker::output_scanner scanner_;
+  worker::last_line out_end_;
   worker::last_line err_end_;
   external_id_file external_id_{folder_, secrets_};
   park_file park_file_{folder_, order_.env};

@@ -1,6 +1,7 @@
 #include "actors/executors/process/attachments.hpp"
 #include "actors/executors/process/job_traces.hpp"
 #include "actors/executors/process/tree_removal.hpp"
+#include "runtime/base/error_excerpt.hpp"
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/base/json_masking.hpp"
 #include "tools/step/sandbox_init.hpp"
@@ -58,8 +59,10 @@ void supervisor::complete_result() {
   if (broke_contract_ && result_.exit_code == 0 && result_.signal == 0)
     result_.exit_code = 1;
   const bool failed = result_.exit_code != 0 || result_.signal != 0;
-  if (failed && !result_.terminated && result_.message.empty())
+  if (failed && !result_.terminated && result_.message.empty()) {
     result_.message = err_end_.text();
+    result_.excerpt = error_excerpt(out_end_.tail(), err_end_.tail());
+  }
   constexpr std::size_t failure_log_lines = 10;
   if (failed && !result_.terminated)
     result_.failure_log = err_end_.lines(failure_log_lines);

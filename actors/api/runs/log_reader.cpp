@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 
 namespace tutti::http {
 
@@ -127,18 +126,6 @@ result<log_text> read_attempt_log(const api_deps& deps, const engine::views::att
   return attempt.call && !attempt.worker_log_bytes
            ? read_joined_log(deps, attempt, of_stderr, offset, limit)
            : read_job_log(deps, attempt, of_stderr, offset, limit);
-}
-
-std::size_t find_error_word(const std::string& folded) {
-  constexpr std::array<std::string_view, 9> words{
-    "error",    "exception", "traceback",         "fatal",       "panic",
-    "critical", "not found", "permission denied", "no such file"};
-  for (const auto word : words)
-    for (auto at = folded.find(word); at != std::string::npos; at = folded.find(word, at + 1))
-      if (const auto next = static_cast<unsigned char>(folded[at + word.size()]);
-          std::isalnum(next) == 0 && next != '_' && next != '=')
-        return at;
-  return std::string::npos;
 }
 
 std::string_view log_excerpt(std::string_view line, std::size_t match, std::size_t bytes_max) {

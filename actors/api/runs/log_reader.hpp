@@ -20,9 +20,6 @@ inline constexpr std::size_t log_find_bytes_max = 500;
 result<log_text> read_attempt_log(const api_deps& deps, const engine::views::attempt_brief& attempt,
                                   bool of_stderr, std::int64_t offset, std::int64_t limit);
 
-/// Finds a word that ends like a complaint: `ValueError:` does, `errors=0` and `error_rate` do not.
-std::size_t find_error_word(const std::string& folded);
-
 /// The line without its line break; of a longer one, `bytes_max` around the position `match`.
 std::string_view log_excerpt(std::string_view line, std::size_t match, std::size_t bytes_max);
 

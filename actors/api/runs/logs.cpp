@@ -2,6 +2,7 @@
 #include "actors/api/events/change_feed.hpp"
 #include "actors/api/runs/log_reader.hpp"
 #include "actors/http/errors.hpp"
+#include "runtime/base/log_line.hpp"
 #include "runtime/base/text.hpp"
 
 #include <algorithm>
@@ -176,8 +177,7 @@ struct log_search {
     auto next = piece.next_offset;
     each_log_line(piece, [&](std::string_view line, std::int64_t offset, const auto& time) {
       next = offset + std::ssize(line);
-      const auto folded = lower(line);
-      const auto at = wanted.empty() ? find_error_word(folded) : folded.find(wanted);
+      const auto at = wanted.empty() ? find_error(line) : lower(line).find(wanted);
       if (at == std::string::npos)
         return true;
       line = log_excerpt(line, at, match_bytes_max);

@@ -1,6 +1,7 @@
 #include "actors/api/runs/log_reader.hpp"
 #include "actors/api/runs/operations.hpp"
 #include "actors/http/filters.hpp"
+#include "runtime/base/log_line.hpp"
 #include "runtime/base/not_found.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/engine/views/dynamic/calls.hpp"
@@ -220,7 +221,7 @@ private:
 
   std::size_t match_in(std::string_view line) const {
     if (query_.errors)
-      return find_error_word(lower(line));
+      return find_error(line);
     return query_.find.empty() ? 0 : lower(line).find(query_.find);
   }
 

@@ -142,6 +142,7 @@ struct job_result {
   std::optional<std::string> external_id{};
   /// The last lines of standard error, if the job failed.
   std::string failure_log{};
+  std::string excerpt{}; ///< see `error_excerpt`
   /// The bytes of both logs that the disk rejected.
   std::int64_t log_unwritten_bytes = 0;
 

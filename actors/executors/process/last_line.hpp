@@ -20,6 +20,9 @@ public:
   /// The last lines that are not blank, each as in `text`.
   std::string lines(std::size_t count) const;
 
+  /// The end of the stream, for `error_excerpt`.
+  std::string_view tail() const { return tail_; }
+
 private:
   std::string tail_;
 };

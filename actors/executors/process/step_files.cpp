@@ -335,6 +335,8 @@ std::string encode(const job_report& report) {
   object["message"] = report.result.message;
   if (!report.result.reason.empty())
     object["reason"] = report.result.reason;
+  if (!report.result.excerpt.empty())
+    object["excerpt"] = report.result.excerpt;
   if (!report.result.failure_log.empty())
     object["failure_log"] = report.result.failure_log;
   for (const auto& field : result_fields)
@@ -375,6 +377,7 @@ result<job_report> decode_report(std::string_view text) {
   report.result.terminated = flag_of(*object, "terminated");
   report.result.message = text_of(*object, "message");
   report.result.reason = text_of(*object, "reason");
+  report.result.excerpt = text_of(*object, "excerpt");
   report.result.failure_log = text_of(*object, "failure_log");
   for (const auto& field : result_fields)
     report.result.*field.member = int_of(*object, field.name, 0);

@@ -144,6 +144,7 @@ engine::job_update to_update(const std::string& step_uuid, const worker::job_eve
   news.message = r.message;
   news.reason = r.reason;
   news.failure_log = r.failure_log;
+  news.excerpt = r.excerpt;
   news.stdout_bytes = r.stdout_bytes;
   news.stderr_bytes = r.stderr_bytes;
   if (r.log_unwritten_bytes > 0)

@@ -54,6 +54,7 @@ struct job_update {
   std::string reason{};
   model::job_file_report files{};
   std::string failure_log{}; ///< the last lines of standard error of a process that failed
+  std::string excerpt{};     ///< its `error_excerpt`. Older nodes can ignore that.
   /// Both with `placed`. The count is that of the `launch_job` that the proposal responds to.
   std::optional<model::executor_ref> executor{};
   std::int64_t dispatch_count = 0;
@@ -85,7 +86,7 @@ struct job_update {
       field(251, "dispatch_count", &self::dispatch_count), field(252, "logs", &self::logs),
       field(180, "reason", &self::reason), field(590, "is_storing", &self::is_storing),
       field(770, "stdout_bytes", &self::stdout_bytes),
-      field(771, "stderr_bytes", &self::stderr_bytes),
+      field(1050, "excerpt", &self::excerpt), field(771, "stderr_bytes", &self::stderr_bytes),
       field(591, "was_terminated", &self::was_terminated),
       field(875, "is_parked", &self::is_parked));
   }

@@ -311,6 +311,7 @@ struct failure_info {
   std::string reason{};  ///< a `failure_reason`
   std::int64_t code = 0; ///< the exit code or the signal, if `reason` names one
   std::string cause{};   ///< the job's own error line; may be empty
+  std::string excerpt{}; ///< the `error_excerpt` of its logs; if empty, `cause` stands in
 
   failure_info() = default;
 
@@ -326,7 +327,7 @@ struct failure_info {
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "reason", &self::reason), field(2, "code", &self::code),
-                      field(3, "cause", &self::cause));
+                      field(3, "cause", &self::cause), field(1050, "excerpt", &self::excerpt));
   }
 };
 

@@ -1,5 +1,6 @@
 #include "runtime/engine/step/executors/pod.hpp"
 
+#include "runtime/base/error_excerpt.hpp"
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/job/built_in_variables.hpp"
 #include "runtime/engine/job/credentials.hpp"
@@ -249,8 +250,9 @@ void pod_executor::on(const output_data_told& x) {
     attempt_.set_failure_log(pod_->last_lines);
     take_outputs_of_failure(attempt_, uploaded, {});
     take_outputs_of_failure(attempt_, printed, std::exchange(pod_->masked_outputs, {}));
-    return fail_by_job(attempt_, pod_->message.empty() ? "The pod failed" : pod_->message,
-                       {failure_reason::job_failed, 0, pod_->message});
+    failure_info info{failure_reason::job_failed, 0, pod_->message};
+    info.excerpt = error_excerpt({}, pod_->last_lines);
+    return fail_by_job(attempt_, pod_->message.empty() ? "The pod failed" : pod_->message, info);
   }
   if (const auto valid = check_pod_upload(x.what, continues); !valid)
     return attempt_.fail_at_once(valid.error().message, failure_reason::invalid_outputs);

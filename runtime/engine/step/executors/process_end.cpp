@@ -171,9 +171,11 @@ void process_executor::fail_for_exit(const job_update& update) {
   // With cgroup v1, the kernel kills only the largest process, and the pod's status shows nothing.
   if (process_.pod && update.signal == SIGKILL)
     how += ". If it ran out of memory, raise kubernetes.memory";
-  const auto info = update.signal != 0
+  auto info = update.signal != 0
                       ? failure_info{failure_reason::killed_by_signal, update.signal, cause}
                       : failure_info{failure_reason::exit_code, update.exit_code, cause};
+  if (reported.cause.empty())
+    info.excerpt = update.excerpt;
   // The same node would not find it a minute later either.
   if (update.exit_code == command_not_found && mem_.definition().type == model::step_type::notebook)
     attempt_.fail_at_once(
