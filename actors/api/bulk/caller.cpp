@@ -14,7 +14,7 @@ bulk_caller::bulk_caller(const api_deps& deps, const request& asked)
                        .options = deps.engine_options.get(),
                        .language = deps.language.get(),
                        .protocol = deps.protocol ? &deps.protocol : nullptr}} {
-  rows.visible = visibility_in(asked.environment, asked.rights);
+  limit_to_caller(rows, asked);
   permissions.on_workflow = std::bind_front(require_on_workflow, std::cref(asked),
                                             access::role::run);
   permissions.on_restart = std::bind_front(check_restart_rights, std::cref(asked));

@@ -19,7 +19,7 @@ engine::views::json_result list_signal_declarations(const api_deps& deps, const 
   const auto size = static_cast<std::size_t>(filters.number("first", 50, 1, 200));
   TUTTI_TRY(filters.check());
   auto rows = deps.rows;
-  rows.visible = visibility_in(req.environment, req.rights);
+  limit_to_caller(rows, req);
   engine::views::survey::reader read{rows};
   const auto found = list_declarations(read, cursor, size + 1);
   boost::json::array elements;

@@ -266,4 +266,13 @@ engine::visibility visibility_in(const std::string& environment,
   };
 }
 
+void limit_to_caller(engine::shard_reader& rows, const request& req) {
+  rows.visible = visibility_in(req.environment, req.rights);
+  if (const prefix_set names{{model::environment_prefix(req.environment)}}; !names.is_all())
+    rows.reach
+      = std::make_shared<access::reach>(access::reach{.workflows = names, .signals = names});
+  else if (req.rights)
+    rows.reach = req.rights->reach();
+}
+
 } // namespace tutti::http

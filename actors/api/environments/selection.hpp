@@ -25,4 +25,7 @@ std::string focus_in_environment(std::string_view environment, std::string_view 
 engine::visibility visibility_in(const std::string& environment,
                                  const std::shared_ptr<permissions>& rights);
 
+/// Sets that visibility for a request, and where its lists look.
+void limit_to_caller(engine::shard_reader& rows, const request& req);
+
 } // namespace tutti::http

@@ -16,6 +16,7 @@
 #include "runtime/engine/state/run_date.hpp"
 #include "runtime/engine/views/catalog/catalog.hpp"
 #include "runtime/engine/views/catalog/unwritten_tables.hpp"
+#include "runtime/engine/views/lists/attention_pages.hpp"
 #include "runtime/engine/views/partitions/partitions.hpp"
 #include "runtime/engine/views/search/timeline.hpp"
 #include "runtime/engine/views/search/workflow_groups.hpp"
@@ -147,8 +148,13 @@ json_result survey_workflows(survey_call& call) {
 json_result survey_attention(survey_call& call) {
   auto asked = call.filters.workflows();
   asked.since = call.filters.time("since", asked.now - survey_day_ms);
-  const auto ok = call.filters.check();
-  return ok ? survey::attention(call.rows, asked, call.platform_problems) : ok.error();
+  const auto is_paged = call.filters.flag("all");
+  asked.cursor = call.filters.text("cursor");
+  if (!is_paged && !asked.cursor.empty())
+    call.filters.refuse("cursor", asked.cursor, "no cursor without all=true");
+  TUTTI_TRY(call.filters.check());
+  return is_paged ? survey::attention_page(call.rows, asked, call.platform_problems)
+                  : survey::attention(call.rows, asked, call.platform_problems);
 }
 
 json_result survey_resume_plan(survey_call& call) {
@@ -368,7 +374,7 @@ json_result run_survey(const api_deps& deps, param_reader& params, survey_view v
   const auto& rights = params.asked().rights;
   call.rows.rows = rows;
   call.platform_problems = platform;
-  call.rows.visible = visibility_in(params.asked().environment, rights);
+  limit_to_caller(call.rows, params.asked());
   auto out = view(call);
   if (const auto failure = rights ? rights->failure() : std::nullopt)
     out = *failure;

@@ -42,6 +42,15 @@ result<bool> permissions::allows(access::right wanted) const {
   return holds(*grants, who_, wanted, facts);
 }
 
+std::shared_ptr<const access::reach> permissions::reach() const {
+  if (who_.admin)
+    return nullptr;
+  const auto grants = deps_->records->table(grants_table);
+  if (!grants || holds(**grants, who_, {access::role::view, access::resource::cluster}))
+    return nullptr;
+  return std::make_shared<access::reach>(reach_in(**grants, who_));
+}
+
 status permissions::require(access::demand what) {
   constexpr std::size_t noted_max = 32;
   auto& wanted = what.wanted;

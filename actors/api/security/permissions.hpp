@@ -20,6 +20,9 @@ public:
 
   result<bool> allows(access::right wanted) const;
 
+  /// Null if lists have to look everywhere.
+  std::shared_ptr<const access::reach> reach() const;
+
   /// Refuses in words, and notes the right.
   status require(access::demand what);
 

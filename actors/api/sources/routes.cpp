@@ -39,7 +39,7 @@ engine::views::json_result list_sources(const api_deps& deps, const request& ask
   const auto size = static_cast<std::size_t>(read.number("first", 50, 1, 200));
   TUTTI_TRY(read.check());
   auto rows = deps.rows;
-  rows.visible = visibility_in(asked.environment, asked.rights);
+  limit_to_caller(rows, asked);
   auto sources = TUTTI_TRY(engine::views::all_sources(rows, cursor, size + 1));
   boost::json::object page_info{{"has_next_page", sources.size() > size}};
   sources.resize(std::min(sources.size(), size));

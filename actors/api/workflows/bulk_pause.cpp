@@ -73,7 +73,7 @@ void pause_matching(const api_deps& deps, const request& asked, bool paused, con
   if (!all && query.filter == unfiltered && query.statuses.empty() && !query.inactive)
     return reply(to, bad_request("no filter is set; use q, owner, tag or status, or all=true"));
   auto rows = deps.rows;
-  rows.visible = visibility_in(asked.environment, asked.rights);
+  limit_to_caller(rows, asked);
   auto page = engine::views::survey::match_workflows(rows, query);
   if (const auto failure = asked.rights ? asked.rights->failure() : std::nullopt)
     page = *failure;

@@ -99,6 +99,17 @@ bool holds(const actors::record_table& grants, const access::identity& who,
   });
 }
 
+access::reach reach_in(const actors::record_table& grants, const access::identity& who) {
+  std::vector<access::grant> held;
+  for (const auto& subject : access::granted_subjects(who)) {
+    const auto prefix = subject + '\t';
+    for (auto at = grants.lower_bound(prefix); at != grants.end() && at->first.starts_with(prefix);
+         ++at)
+      held.push_back(grant_of(at->second));
+  }
+  return access::reach_of(who, held);
+}
+
 std::vector<engine::record_change> grants_of_project(const actors::record_table& grants,
                                                      std::string_view full_name) {
   const auto own = model::project_owner(full_name);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/shard/records/record_store.hpp"
+#include "runtime/access/reach.hpp"
 #include "runtime/access/rules.hpp"
 
 #include <functional>
@@ -26,6 +27,9 @@ access::grant grant_of(const engine::record& stored);
 /// Whether the caller is an admin, or a grant or the workflow gives them the right.
 bool holds(const actors::record_table& grants, const access::identity& who,
            const access::right& wanted, const access::workflow_facts& facts = {});
+
+/// Includes all workflows and signals on which `holds` gives a role. @pre the caller is no admin
+access::reach reach_in(const actors::record_table& grants, const access::identity& who);
 
 /// The changes that erase the grants to and on a project or an environment.
 std::vector<engine::record_change> grants_of_project(const actors::record_table& grants,

@@ -87,8 +87,8 @@ private:
     if (!id.empty() && shard != shard_of(workflow_entity(id), read_.from.shards))
       return;
     if (is_live_)
-      return scan.add(shard, selector_.has_passed_queue ? "A" : "Q", std::max(id, selector_.cursor),
-                      id.empty() ? "" : id + '\1');
+      return scan.add(shard, selector_.has_passed_queue ? "A" : "Q", selector_.cursor, {},
+                      read_.scope(shard, query_.filter));
     if (!filter_.empty())
       return add_search_candidates(scan, read_, shard, query_, filter_, {});
     for (const auto ended_as : query_.statuses)

@@ -17,6 +17,21 @@ namespace {
 constexpr std::size_t workflows_per_slice = 16;
 constexpr time_ms walk_pause_ms = 200;
 
+/// Later than the end of all runs of the shard that may lack their `project_term`.
+result<time_ms> after_last_run_end(const row_reader& shard) {
+  time_ms after = 0;
+  for (const auto ended_as : end_statuses)
+    for (const auto late : {false, true}) {
+      const auto [from, to] = rows::range_of_prefix(rows::ended_prefix(ended_as, late));
+      TUTTI_TRY(shard.scan_back(from, to, [&](std::string_view key, std::string_view) {
+        after = std::max(after,
+                         rows::parse_ended_key(key).value_or(rows::ended_key{}).end_time + 1);
+        return false;
+      }));
+    }
+  return after;
+}
+
 } // namespace
 
 status census_processor::on(const count_workflow& x) {
@@ -85,6 +100,8 @@ status census_processor::walk() {
     state.count_is_complete = true;
     state.next_key.clear();
     const auto lacks_uses = std::exchange(state.walk_lacks_uses, false);
+    if (!state.has_use_index && state.use_walks != 0 && !lacks_uses)
+      state.project_runs_since = TUTTI_TRY(after_last_run_end(*ctx_.rows));
     state.has_use_index = state.use_walks != 0 && !lacks_uses;
     if (lacks_uses && state.use_walks++ == 1)
       state.next_key = rows::table('W').first;

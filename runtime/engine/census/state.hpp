@@ -28,6 +28,8 @@ struct census_state {
   std::int64_t use_walks = 0;
   bool walk_lacks_uses = false; ///< the current walk has met a workflow without its row of uses
   bool has_use_index = false;   ///< a complete walk has met none
+  /// With that index: the runs that ended since then have their `project_term`.
+  time_ms project_runs_since = 0;
 
   bool operator==(const census_state&) const = default;
 
@@ -42,7 +44,8 @@ struct census_state {
                       field(650, "has_records", &Self::has_records),
                       field(900, "use_walks", &Self::use_walks),
                       field(901, "walk_lacks_uses", &Self::walk_lacks_uses),
-                      field(902, "has_use_index", &Self::has_use_index));
+                      field(902, "has_use_index", &Self::has_use_index),
+                      field(1092, "project_runs_since", &Self::project_runs_since));
   }
 };
 

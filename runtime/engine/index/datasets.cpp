@@ -1,5 +1,6 @@
 #include "runtime/engine/index/datasets.hpp"
 
+#include "runtime/base/text.hpp"
 #include "runtime/engine/index/report_extent.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
@@ -44,6 +45,13 @@ std::map<std::string, std::string> rows_of_links(const std::string& workflow_id,
       stored.try_emplace(rows::facet_of(facet::dataset, link.dataset.name, workflow_id));
     if (link.writes && !link.dataset.table.empty())
       stored.try_emplace(rows::facet_of(facet::table, link.dataset.table, workflow_id));
+    const auto add_bare = [&](const std::string& name) {
+      stored.try_emplace(rows::facet_of(facet::bare_table, bare_table_name(name), workflow_id));
+    };
+    if (is_by_step && link.dataset.name.find('/') == std::string::npos)
+      add_bare(link.dataset.name);
+    if (is_by_step && !link.dataset.table.empty())
+      add_bare(link.dataset.table);
     groups[is_by_step ? step_links_prefix(workflow_id) + link.defining_step() + '\0'
                       : dataset_links_key(workflow_id)]
       .links.push_back(link);
@@ -56,8 +64,6 @@ std::map<std::string, std::string> rows_of_links(const std::string& workflow_id,
 status write_dataset_links(const std::string& workflow_id, const dataset_links& before,
                            const dataset_links& after, bool may_migrate, const row_reader& reader,
                            std::vector<row_change>& out) {
-  if (before.links == after.links)
-    return unit{};
   const auto single_row = TUTTI_TRY(reader.get(dataset_links_key(workflow_id)));
   const auto was_by_step = !single_row && !before.links.empty();
   auto obsolete = rows_of_links(workflow_id, before, was_by_step);
@@ -195,6 +201,10 @@ void collect_step_ids(const std::vector<model::step>& steps, std::set<std::strin
 
 } // namespace
 
+std::string bare_table_name(const std::string& name) {
+  return lower(name.substr(name.find_last_of("./:") + 1));
+}
+
 bool is_file_dataset(const model::reported_dataset& dataset) {
   return dataset.name_space == "file" || dataset.name.find('/') != std::string::npos
          || dataset.name_space.starts_with("s3://");
@@ -245,11 +255,13 @@ status index_datasets(const std::string& workflow_id, const datasets_used& repor
       remove_links_of_other_versions(after, report, version_id);
   }
   after.links.resize(std::min(after.links.size(), dataset_links_max + allowance));
+  if (before.links == after.links)
+    return unit{};
   return write_dataset_links(workflow_id, before, after, is_by_step, reader, out);
 }
 
 status prune_datasets(const std::string& workflow_id, const model::workflow* definition,
-                      const row_reader& reader, std::vector<row_change>& out) {
+                      bool migrates, const row_reader& reader, std::vector<row_change>& out) {
   const auto before = TUTTI_TRY(read_dataset_links(workflow_id, reader));
   std::set<std::string> step_ids;
   if (definition && !before.links.empty())
@@ -259,7 +271,9 @@ status prune_datasets(const std::string& workflow_id, const model::workflow* def
     return !step_ids.contains(link.defining_step());
   };
   std::erase_if(after.links, is_removed);
-  return write_dataset_links(workflow_id, before, after, false, reader, out);
+  if (before.links.empty() || (!migrates && before.links == after.links))
+    return unit{};
+  return write_dataset_links(workflow_id, before, after, migrates, reader, out);
 }
 
 } // namespace tutti::engine

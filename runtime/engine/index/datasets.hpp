@@ -51,6 +51,9 @@ struct dataset_links {
   }
 };
 
+/// Without its connection and schema, in lower case.
+std::string bare_table_name(const std::string& name);
+
 bool is_file_dataset(const model::reported_dataset& dataset);
 
 result<dataset_links> read_dataset_links(const std::string& workflow_id, const row_reader& reader);
@@ -61,7 +64,8 @@ status index_datasets(const std::string& workflow_id, const datasets_used& repor
                       const surroundings& ctx, std::vector<row_change>& out);
 
 /// Removes the links of steps that `definition` no longer has; all of them if it is null.
+/// @param migrates also stores the others in the form of protocol 6
 status prune_datasets(const std::string& workflow_id, const model::workflow* definition,
-                      const row_reader& reader, std::vector<row_change>& out);
+                      bool migrates, const row_reader& reader, std::vector<row_change>& out);
 
 } // namespace tutti::engine

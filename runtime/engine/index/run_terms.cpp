@@ -3,8 +3,10 @@
 #include "runtime/base/invariant.hpp"
 #include "runtime/base/md5.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/engine/index/state.hpp"
 #include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/rows/tables.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/params/defaults.hpp"
 
 #include <fmt/core.h>
@@ -196,6 +198,19 @@ void add_error_terms(run_summary& summary, std::string_view message) {
   std::ranges::copy(error_terms(text), std::back_inserter(summary.terms));
 }
 
+std::string_view indexed_project(std::string_view workflow_id) {
+  auto end = workflow_id.find('.');
+  if (workflow_id.starts_with(model::environment_marker)) {
+    workflow_id.remove_prefix(model::environment_marker.size());
+    end = std::min(workflow_id.find('.'), workflow_id.find("--"));
+  }
+  return workflow_id.substr(0, end == std::string_view::npos ? 0 : end);
+}
+
+search_term project_term(std::string_view project, model::run_status ended_as, bool late) {
+  return stable_hash(rows::ended_prefix(ended_as, late).append(project));
+}
+
 namespace rows {
 
 std::string run_term_prefix(search_term term) {
@@ -205,15 +220,20 @@ std::string run_term_prefix(search_term term) {
 std::vector<std::string> run_terms(std::string_view workflow_id, std::int64_t instance,
                                    std::int64_t run, const run_summary& summary) {
   std::vector<std::string> keys;
-  if (summary.trigger == run_trigger::unknown || !is_terminal(summary.status))
+  if (!is_terminal(summary.status))
     return keys;
   const auto add = [&](search_term term) {
     key_builder key{table_named("run_terms")};
     key.number(term).number(summary.end_time).text(workflow_id).number(instance).number(run);
     keys.push_back(std::move(key.key));
   };
+  if (summary.has_project_term)
+    add(project_term(indexed_project(workflow_id), summary.status, is_indexed_as_late(summary)));
+  if (summary.trigger == run_trigger::unknown)
+    return keys;
   const auto finished_on_run_date = summary.end_time / 86'400'000 == summary.day;
-  add(trigger_term(summary.trigger, finished_on_run_date));
+  if (!is_routine_run(summary))
+    add(trigger_term(summary.trigger, finished_on_run_date));
   if (!finished_on_run_date)
     add(date_term(summary.day));
   std::ranges::for_each(summary.terms, add);

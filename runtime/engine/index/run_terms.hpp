@@ -52,6 +52,13 @@ void add_start_terms(run_summary& summary, const run_spec& spec);
 /// Does nothing unless the run is searchable and has failed or timed out.
 void add_error_terms(run_summary& summary, std::string_view message);
 
+/// The start of an ID up to its first dot, or the base of its environment, whether or not that is a
+/// project. Empty if there is none. Also accepts a prefix of IDs. Part of the format.
+std::string_view indexed_project(std::string_view workflow_id);
+
+/// Its row is the first of `rows::run_terms`, and has the start time as its value.
+search_term project_term(std::string_view project, model::run_status ended_as, bool late);
+
 namespace rows {
 
 /// End time, workflow, instance and run follow, as they do in the keys of finished runs.

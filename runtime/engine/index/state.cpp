@@ -34,31 +34,28 @@ catalog_entry catalog_entry_of(const workflow_state& state, const model::workflo
   return entry;
 }
 
-namespace rows {
-
-namespace {
-
-key_builder ended_builder(model::run_status status, bool late, time_ms time) {
-  key_builder out{'Y'};
-  out.key.reserve(64);
-  out.key += static_cast<char>(status);
-  out.key += static_cast<char>(late);
-  out.number(time);
-  return out;
+bool is_indexed_as_late(const run_summary& run) {
+  return run.start_time - planned_start(run) >= late_start_ms
+         || (run.due_time != 0 && run.end_time > run.due_time);
 }
 
-} // namespace
+namespace rows {
+
+std::string ended_prefix(model::run_status status, bool late) {
+  return {'Y', static_cast<char>(status), static_cast<char>(late)};
+}
+
+std::string routine_prefix(bool late) {
+  return {'Y', static_cast<char>(model::run_status::succeeded), late ? '\3' : '\2'};
+}
 
 std::string ended_run(std::string_view workflow_id, std::int64_t instance, std::int64_t run,
                       const run_summary& summary) {
-  const auto late = summary.start_time - planned_start(summary) >= late_start_ms
-                    || (summary.due_time != 0 && summary.end_time > summary.due_time);
-  auto out = ended_builder(summary.status, late, summary.end_time);
-  return std::move(out.text(workflow_id).number(instance).number(run).key);
-}
-
-std::string ended_from(model::run_status status, bool late, time_ms time) {
-  return ended_builder(status, late, time).key;
+  const auto late = is_indexed_as_late(summary);
+  key_builder out{'Y'};
+  out.key.append(
+    is_routine_run(summary) ? routine_prefix(late) : ended_prefix(summary.status, late), 1);
+  return std::move(out.number(summary.end_time).text(workflow_id).number(instance).number(run).key);
 }
 
 std::optional<ended_key> parse_ended_key(std::string_view key) {
@@ -82,6 +79,12 @@ std::string facet_prefix(facet kind, std::string_view value) {
   value = value.substr(0, value.find('\0'));
   const auto keeps_case = kind == facet::signal || kind == facet::job_template;
   return out.text(keeps_case ? std::string{value} : lower(value)).key;
+}
+
+std::string facet_start(facet kind, std::string_view value) {
+  auto prefix = facet_prefix(kind, value);
+  prefix.pop_back();
+  return prefix;
 }
 
 std::string facet_of(facet kind, std::string_view value, std::string_view workflow_id) {

@@ -39,7 +39,16 @@ enum class facet : char {
   producer = 'A',       ///< announces the signal
   uses = 'N',           ///< the row's value lists them
   truncated_uses = 'O', ///< by the kind
+  // These exist for the workflows that have a row of `uses`.
+  viewer = 'V',      ///< by `access::viewers_of`
+  name_suffix = 'S', ///< by the start of each suffix of its ID and its names
+  inactive = 'I',
+  bare_table = 'R', ///< reads or writes a table that has this name in any schema
 };
+
+/// The sizes of the values of `facet::name_suffix`. Part of the format.
+inline constexpr std::size_t name_suffix_bytes_min = 3;
+inline constexpr std::size_t name_suffix_bytes_max = 20;
 
 /// The use of a signal before protocol 6.
 struct signal_link {
@@ -66,7 +75,8 @@ struct catalog_entry {
   bool paused = false;
   bool expected = false;
   bool trial = false;
-  std::string calendar_digest{}; ///< empty unless the active version has a calendar
+  std::string calendar_digest{};      ///< empty unless the active version has a calendar
+  std::vector<std::string> viewers{}; ///< since protocol 6
   /// These three are written only for nodes of protocol 5. Read `workflow_uses` instead.
   std::vector<signal_link> links{};
   std::vector<std::string> subworkflows{};
@@ -83,7 +93,8 @@ struct catalog_entry {
                       field(6, "expected", &self::expected), field(530, "trial", &self::trial),
                       field(670, "subworkflows", &self::subworkflows),
                       field(850, "credentials", &self::credentials),
-                      field(985, "calendar_digest", &self::calendar_digest));
+                      field(985, "calendar_digest", &self::calendar_digest),
+                      field(1091, "viewers", &self::viewers));
   }
 };
 
@@ -97,17 +108,26 @@ inline time_ms planned_start(const run_summary& run) {
 /// A run that began this long after its planned start is indexed as late. Part of the format.
 inline constexpr std::int64_t late_start_ms = 1000;
 
+bool is_indexed_as_late(const run_summary& run);
+
+/// The most common kind of run. It has its own ranges in Y, which save the row for its trigger.
+inline bool is_routine_run(const run_summary& run) {
+  return run.has_project_term && run.trigger == run_trigger::schedule
+         && run.status == model::run_status::succeeded;
+}
+
 inline constexpr model::run_status end_statuses[]
   = {model::run_status::failed, model::run_status::timed_out, model::run_status::stopped,
      model::run_status::succeeded};
 
 namespace rows {
 
-/// Y: status, late or not, end time, workflow, instance, run. The value is the start time.
+/// Y: status, flags for late and routine, end time, workflow, instance, run. Has the start time.
 std::string ended_run(std::string_view workflow_id, std::int64_t instance, std::int64_t run,
                       const run_summary& summary);
-/// In front of the runs that ended at `time` or later.
-std::string ended_from(model::run_status status, bool late, time_ms time);
+/// The end time follows these prefixes. The first has no routine runs.
+std::string ended_prefix(model::run_status status, bool late);
+std::string routine_prefix(bool late);
 /// The bytes of a key of Y in front of its time.
 inline constexpr std::size_t ended_prefix_size = 3;
 
@@ -122,6 +142,8 @@ std::optional<ended_key> parse_ended_key(std::string_view key);
 std::string catalog(std::string_view workflow_id); ///< d: catalog_entry
 /// e: empty. The workflow id follows this prefix as a text.
 std::string facet_prefix(facet kind, std::string_view value = {});
+/// The prefix of the rows of all values that start with `value`.
+std::string facet_start(facet kind, std::string_view value = {});
 std::string facet_of(facet kind, std::string_view value, std::string_view workflow_id);
 std::string next_start(time_ms time, std::string_view workflow_id); ///< 3: empty
 

@@ -1,5 +1,7 @@
 #include "runtime/engine/index/update.hpp"
 
+#include "runtime/access/reach.hpp"
+#include "runtime/access/rules.hpp"
 #include "runtime/cron/due.hpp"
 #include "runtime/engine/index/datasets.hpp"
 #include "runtime/engine/index/run_terms.hpp"
@@ -38,6 +40,20 @@ std::set<std::string> facet_keys(const std::string& id, const std::optional<cata
   return keys;
 }
 
+/// The rows by which a list finds its scope.
+std::set<std::string> scope_keys(const std::string& id, const catalog_entry& entry,
+                                 bool is_active) {
+  std::set<std::string> keys;
+  for (const auto& subject : entry.viewers)
+    keys.insert(rows::facet_of(facet::viewer, subject, id));
+  for (const std::string_view name : {id, entry.name, entry.renamed_to})
+    for (std::size_t at = 0; at + name_suffix_bytes_min <= name.size(); ++at)
+      keys.insert(rows::facet_of(facet::name_suffix, name.substr(at, name_suffix_bytes_max), id));
+  if (!is_active)
+    keys.insert(rows::facet_of(facet::inactive, {}, id));
+  return keys;
+}
+
 /// Nodes of protocol 5 read the uses from the entry, and know no other keys.
 void list_uses_in_entry(const workflow_uses& row, catalog_entry& entry) {
   const std::string connection{model::connection_prefix};
@@ -66,6 +82,8 @@ struct indexed_rows {
     auto all = facet_keys(id, entry);
     if (uses)
       all.merge(use_keys(id, *uses));
+    if (uses && entry)
+      all.merge(scope_keys(id, *entry, uses->is_active));
     return all;
   }
 };
@@ -119,6 +137,9 @@ status index_workflow(const workflow_state& state, const model::workflow* defini
       after.uses = std::move(uses);
     else
       list_uses_in_entry(uses, *after.entry);
+    if (after.uses)
+      after.entry->viewers
+        = access::viewers_of(id, access::facts_from(state.internal_id, state.snapshot.properties));
   } else {
     for (const auto last : end_statuses)
       out.push_back({last_status_key(id, last), std::nullopt});
@@ -131,17 +152,29 @@ status index_workflow(const workflow_state& state, const model::workflow* defini
   // An unchanged entry is written too: the event stream learns of the change from it.
   out.push_back(
     {rows::catalog(id), after.entry ? std::optional{model::encode(*after.entry)} : std::nullopt});
-  return prune_datasets(id, definition, reader, out);
+  return prune_datasets(id, definition, after.uses && !before.uses, reader, out);
+}
+
+bool gets_project_term(const std::string& id, const surroundings& ctx) {
+  if (indexed_project(id).empty())
+    return false;
+  if (all_speak(protocol_6, ctx))
+    return true;
+  // Readers rely on the term once the workflow is indexed, even if a new leader is behind.
+  const auto uses = ctx.rows->get(rows::uses(id));
+  return uses && *uses;
 }
 
 void index_run(const std::string& id, run_table_state& state, std::int64_t instance,
                std::int64_t run, const run_summary& summary, std::vector<row_change>& out) {
   if (!is_terminal(summary.status))
     return;
-  out.push_back({rows::ended_run(id, instance, run, summary),
-                 rows::key_builder{'\0'}.number(summary.start_time).key.substr(1)});
+  auto start = rows::key_builder{'\0'}.number(summary.start_time).key.substr(1);
+  out.push_back({rows::ended_run(id, instance, run, summary), start});
+  if (!summary.has_project_term)
+    start.clear();
   for (auto& key : rows::run_terms(id, instance, run, summary))
-    out.push_back({std::move(key), std::string{}});
+    out.push_back({std::move(key), std::exchange(start, {})});
   if (std::pair{instance, run} < std::pair{state.last_ended_instance, state.last_ended_run})
     return;
   state.last_ended_instance = instance;

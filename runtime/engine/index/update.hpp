@@ -14,6 +14,9 @@ status index_workflow(const workflow_state& state, const model::workflow* defini
                       const surroundings& ctx, std::vector<row_change>& out,
                       const record_uses* report = nullptr);
 
+/// For the summary of a run that ends now.
+bool gets_project_term(const std::string& id, const surroundings& ctx);
+
 /// Does nothing unless the run has ended. The caller writes `state`.
 void index_run(const std::string& id, run_table_state& state, std::int64_t instance,
                std::int64_t run, const run_summary& summary, std::vector<row_change>& out);

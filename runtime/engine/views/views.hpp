@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/access/reach.hpp"
 #include "runtime/access/right.hpp"
 #include "runtime/engine/messages/address.hpp"
 #include "runtime/engine/messages/run_signals.hpp"
@@ -14,6 +15,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -58,6 +60,10 @@ struct shard_reader {
   /// For views that evaluate what a run would announce. May be absent.
   const engine_options* options = nullptr;
   const params::expression_evaluator* language = nullptr;
+  /// Where lists look for what is `visible`. Null: everywhere.
+  std::shared_ptr<const access::reach> reach{};
+
+  prefix_set reached_signals() const { return reach ? reach->signals : prefix_set::all(); }
 
   const row_reader& of(const entity_id& id) const { return rows(shard_of(id, shards)); }
 };

@@ -95,6 +95,8 @@ std::string list_footer(const json_value& answer) {
     out += "Showing " + std::to_string(shown) + " of " + std::to_string(total) + ".\n";
   if (text_of(answer, "incomplete") == "true")
     out += "The list may be incomplete: the server reached its limit for one request.\n";
+  if (!out.empty() && member(answer, "counts").is_object() && member(answer, "page_info").is_null())
+    out += "For the complete list, use 'tutti attention --all'.\n";
   return out;
 }
 

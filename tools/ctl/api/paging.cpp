@@ -31,8 +31,7 @@ result<json_value> get_list(const server_link& link, const std::string& target, 
   auto& elements = all->as_object().at("elements").as_array();
   auto& info = all->as_object().at("page_info");
   auto missing_shards = member(*all, "missing_shards");
-  constexpr std::int64_t pages_max = 200;
-  for (std::int64_t pages = 1; pages < pages_max && std::ssize(elements) < count; ++pages) {
+  while (std::ssize(elements) < count) {
     auto next = text_of(info, "end_cursor");
     if (text_of(info, "has_next_page") != "true" || next == cursor)
       break;
@@ -42,6 +41,11 @@ result<json_value> get_list(const server_link& link, const std::string& target, 
       elements.push_back(x);
     for (const auto* name : {"end_cursor", "has_next_page"})
       info.as_object()[name] = member(member(page, "page_info"), name);
+    if (auto* incomplete = all->as_object().if_contains("incomplete"))
+      *incomplete = *incomplete == true || member(page, "incomplete") == true;
+    if (auto* counts = all->as_object().if_contains("counts"); counts && counts->is_object())
+      for (auto& sum : counts->get_object())
+        sum.value() = number_of(*counts, sum.key()) + number_of(member(page, "counts"), sum.key());
     if (missing_shards.is_null())
       missing_shards = member(page, "missing_shards");
   }

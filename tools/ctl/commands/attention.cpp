@@ -23,7 +23,8 @@ list_row attention_row(const json_value& x) {
 
 exit_code handle_attention(const invocation& call) {
   return show_list(
-    call, "attention", "attention",
+    call, "attention",
+    call.given.has("all") || call.given.has("after") ? "attention?all=true" : "attention",
     {{"KIND", "SUBJECT", "SINCE", "DETAILS"}, attention_row, "Nothing needs attention."});
 }
 
@@ -34,7 +35,10 @@ command attention_command() {
     .name = "attention",
     .group = command_group::monitor,
     .summary = "list failed, late and paused work, and faults of the cluster",
-    .flags = with_filter_flags({list_size_flag}),
+    .flags
+    = with_filter_flags({{"all", 0, "", "list everything by workflow, instead of the worst first"},
+                         list_size_flag,
+                         list_after_flag}),
     .help = "  A failure leaves the list when its run is restarted or unblocked.\n"
             "  Dropped signals leave it after seven days, or with 'tutti unblock'.\n",
     .examples = "  tutti attention --owner ana\n",

@@ -1,9 +1,11 @@
 #include "runtime/engine/views/catalog/catalog.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/engine/rows/tables.hpp"
 #include "runtime/engine/signal/declarations.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/views/catalog/entries.hpp"
+#include "runtime/engine/views/lists/name_pages.hpp"
 #include "runtime/model/environments/names.hpp"
 
 namespace tutti::engine::views::survey {
@@ -16,6 +18,22 @@ constexpr std::size_t catalog_page_reads_max = 10'000;
 std::string without_empty_name(std::string key) {
   key.pop_back();
   return key;
+}
+
+/// Includes the names of the datasets that the caller's workflows use.
+prefix_set reached_datasets(reader& read) {
+  if (!read.from.reach)
+    return prefix_set::all();
+  merged_scan scan{read};
+  scan.add_workflows(std::string{rows::table_named("dataset_links").bytes()});
+  scan.add_workflows(rows::facet_prefix(facet::dataset_links));
+  std::vector<std::string> names;
+  for (auto row = scan.next(); row;
+       row = names.size() < 10 * visits_max ? scan.next() : std::nullopt)
+    if (const auto stored = read.take(model::decode<dataset_links>(row->value)))
+      for (const auto& link : stored->links)
+        names.push_back(lower(link.dataset.name) + '\0');
+  return scan.more() ? prefix_set::all() : prefix_set{std::move(names)};
 }
 
 json::array catalog_elements(catalog_entries& entries, const std::string& name,
@@ -39,37 +57,24 @@ json_result data_catalog(const shard_reader& from, const catalog_query& query) {
   reader read{from};
   catalog_entries entries{read, query.now};
   merged_scan scan{read};
-  const auto after = query.cursor + '\1';
-  scan.add_all(without_empty_name(
-                 rows::facet_prefix(query.lists_datasets ? facet::dataset : facet::signal)),
-               after);
-  if (!query.lists_datasets) {
-    scan.add_all(without_empty_name(rows::signal({})), after);
-    scan.add_all(without_empty_name(rows::signal_declaration({})), after);
-  }
+  const auto after = after_name(query.cursor);
+  if (query.lists_datasets)
+    scan.add_names(rows::facet_start(facet::dataset), reached_datasets(read), after);
+  else
+    for (const auto& key :
+         {rows::facet_prefix(facet::signal), rows::signal({}), rows::signal_declaration({})})
+      scan.add_names(without_empty_name(key), from.reached_signals(), after);
   json::array elements;
-  std::string visited;
-  std::string listed;
-  // The cursor names something that the caller cannot view only if the list could not advance
-  // otherwise.
-  const auto page = [&](bool more) {
-    const auto& cursor = more && listed.empty() ? visited : listed;
-    return read.finish(page_of(std::move(elements), cursor, more));
-  };
-  while (const auto row = scan.next()) {
-    scan.skip_id(*row);
-    const auto name = row->id();
-    if (name != visited && lower(name).find(lower(query.part)) != std::string::npos) {
-      if (elements.size() >= query.first || entries.reads() > catalog_page_reads_max)
-        return page(true);
-      for (auto& element : catalog_elements(entries, name, query)) {
-        elements.push_back(std::move(element));
-        listed = name;
-      }
-    }
-    visited = name;
-  }
-  return page(scan.more());
+  const auto end = page_by_name(read, scan, [&](const merged_scan::item& row) {
+    if (lower(row.id()).find(lower(query.part)) == std::string::npos)
+      return page_step::skipped;
+    if (elements.size() >= query.first || entries.reads() > catalog_page_reads_max)
+      return page_step::full;
+    const auto found = catalog_elements(entries, row.id(), query);
+    elements.insert(elements.end(), found.begin(), found.end());
+    return found.empty() ? page_step::skipped : page_step::listed;
+  });
+  return read.finish(page_of(std::move(elements), end.cursor, end.more));
 }
 
 json_result data_catalog_entry(const shard_reader& from, const std::string& focus, time_ms now) {

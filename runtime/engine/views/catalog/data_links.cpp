@@ -53,7 +53,7 @@ std::vector<std::string> data_links::workflows_of(facet kind, const std::string&
                                                   bool& is_incomplete) {
   std::vector<std::string> ids;
   merged_scan scan{read};
-  scan.add_all(rows::facet_prefix(kind, name));
+  scan.add_workflows(rows::facet_prefix(kind, name));
   reads += read.from.shards;
   for (auto row = scan.next(); row && ids.size() < catalog_workflows_max;
        row = scan.next(), ++reads)

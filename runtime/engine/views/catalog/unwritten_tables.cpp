@@ -20,11 +20,6 @@ namespace tutti::engine::views {
 
 namespace {
 
-/// Without its connection and schema.
-std::string bare_table_name(const std::string& signal) {
-  return lower(signal.substr(signal.find_last_of("./:") + 1));
-}
-
 /// The characters that remain without the common start and end.
 std::size_t name_difference(const std::string& a, const std::string& b) {
   const auto start = std::ranges::mismatch(a, b).in1 - a.begin();
@@ -33,20 +28,32 @@ std::size_t name_difference(const std::string& a, const std::string& b) {
   return std::max(a.size(), b.size()) - static_cast<std::size_t>(start + end);
 }
 
+/// The tables of the same name in any connection, and the others of its own.
+std::set<std::string> similar_tables(survey::reader& read, const std::string& signal) {
+  std::set<std::string> tables;
+  for (const auto& id : read.table_users(std::string{model::plain_name(signal)}))
+    for (const auto& link : read.datasets(id))
+      if (!link.dataset.table.empty() && model::environment_of(id) == model::environment_of(signal))
+        tables.insert(link.dataset.table);
+  survey::merged_scan scan{read};
+  if (model::is_table_signal(signal))
+    scan.add_names("g", prefix_set{{signal.substr(0, signal.rfind('/') + 1)}});
+  while (const auto row = scan.next())
+    tables.insert(row->id());
+  return tables;
+}
+
 std::string nearest_written_table(survey::reader& read, const std::string& signal,
                                   std::size_t difference_max) {
-  const auto kind = model::name_used_by(signal, model::table_signal_prefix);
-  auto prefix = rows::signal(kind);
-  prefix.pop_back();
-  survey::merged_scan scan{read};
-  scan.add_all(prefix);
   std::string nearest;
   auto least = difference_max + 1;
-  while (const auto row = scan.next()) {
-    const auto name = kind + row->id();
+  for (const auto& name : similar_tables(read, signal)) {
     const auto difference = name_difference(bare_table_name(name), bare_table_name(signal));
     if (difference < least && read.from.shows_signal(name)
-        && read.take(model::decode<signal_state>(row->value)).value_or(signal_state{}).latest > 0) {
+        && read.row<signal_state>(signal_entity(name), rows::signal(name))
+               .value_or(signal_state{})
+               .latest
+             > 0) {
       nearest = model::plain_name(name);
       least = difference;
     }
@@ -101,18 +108,13 @@ std::string unconnected_write_text(survey::reader& read, const std::string& tabl
   if (!model::environment_of(table).empty())
     return {};
   const auto bare = bare_table_name(table);
-  auto prefix = rows::facet_prefix(facet::dataset, {});
-  prefix.pop_back();
-  survey::merged_scan scan{read};
-  scan.add_all(prefix);
-  while (const auto row = scan.next()) {
-    const auto name = row->id();
-    const std::string id = row->suffix().data() + name.size() + 1;
-    if (bare_table_name(name) != bare || !read.entry(id))
+  for (const auto& id : read.table_users(table)) {
+    if (!model::environment_of(id).empty())
       continue;
-    for (const auto& link : read.datasets(id, name))
-      if (link.writes && link.dataset.name == name && link.dataset.table.empty()
-          && link.dataset.inputs)
+    for (const auto& link : read.datasets(id))
+      if (const auto& name = link.dataset.name; link.writes && bare_table_name(name) == bare
+                                                && link.dataset.table.empty()
+                                                && link.dataset.inputs)
         return fmt::format("{} writes [{}] without a connection, so it does not announce [{}]; set "
                            "its connection, or add announce: {{{}: {{}}}}",
                            writing_step_text(id, link), name, table, table);

@@ -4,6 +4,7 @@
 #include "runtime/cron/periods.hpp"
 #include "runtime/engine/signal/declarations.hpp"
 #include "runtime/engine/signal/members.hpp"
+#include "runtime/engine/views/lists/name_pages.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 
@@ -168,8 +169,8 @@ std::vector<model::signal_declaration> list_declarations(reader& read, const std
   // The key of an empty name is the table and a zero byte.
   auto prefix = rows::signal_declaration({});
   prefix.pop_back();
-  merged_scan scan{read};
-  scan.add_all(prefix, cursor.empty() ? cursor : cursor + '\1');
+  merged_scan scan{read, false, std::numeric_limits<std::size_t>::max()};
+  scan.add_names(prefix, read.from.reached_signals(), after_name(cursor));
   std::vector<model::signal_declaration> found;
   for (auto row = scan.next(); row && found.size() < count; row = scan.next())
     if (read.from.shows_signal(row->id()))

@@ -43,9 +43,9 @@ std::vector<std::string> link_walker::workflows(const std::string& signal, bool 
   if (are_producers)
     scan.add_producers(signal);
   else
-    scan.add_all(rows::use_prefix(use_kind::signal, signal));
+    scan.add_workflows(rows::use_prefix(use_kind::signal, signal));
   if (are_producers && model::is_table_signal(signal))
-    scan.add_all(rows::facet_prefix(facet::table, signal));
+    scan.add_workflows(rows::facet_prefix(facet::table, signal));
   for (auto row = scan.next(); row && ids.size() < linked_workflows_max; row = scan.next())
     if (std::ranges::count(signals(row->id(), are_producers), signal) > 0
         && !read_.entry(row->id())->trial && (ids.empty() || ids.back() != row->id()))
@@ -77,7 +77,7 @@ const std::vector<std::string>& link_walker::consumers_of_signal(const std::stri
       add_workflows({id}, waiting);
   for (std::size_t i = 0; i < waiting.size(); ++i) {
     merged_scan callers{read_};
-    callers.add_all(rows::use_prefix(use_kind::workflow, waiting[i]));
+    callers.add_workflows(rows::use_prefix(use_kind::workflow, waiting[i]));
     while (const auto row = callers.next())
       if (std::ranges::count(called_by(row->id()), waiting[i]) > 0)
         add_workflows({row->id()}, waiting);

@@ -11,21 +11,11 @@ namespace tutti::engine::views::survey {
 
 namespace {
 
-/// The rows with this prefix of the runs that finished in [since, until).
-struct posting_range {
-  std::string prefix;
-  time_ms since = 0;
-  time_ms until = 0;
-};
-
-/// Disjoint ranges that have all runs that meet one condition.
-using posting_list = std::vector<posting_range>;
-
-std::string end_time_suffix(time_ms time) {
-  return rows::key_builder{'Y'}.number(time).key.substr(1);
-}
-
 std::vector<posting_list> posting_lists(const query& request, const run_filter& filter) {
+  const auto add_routine = [](posting_list& list, time_ms since, time_ms until) {
+    for (const auto late : {true, false})
+      list.push_back({rows::routine_prefix(late), since, until});
+  };
   const auto range_of = [&](search_term term) {
     return posting_range{rows::run_term_prefix(term), request.since, request.until};
   };
@@ -36,34 +26,20 @@ std::vector<posting_list> posting_lists(const query& request, const run_filter& 
   if (filter.day != 0) {
     constexpr time_ms day_length_ms = 86'400'000;
     lists.push_back({range_of(date_term(filter.day))});
+    const auto since = std::max(request.since, filter.day * day_length_ms);
+    const auto until = std::min(request.until, (filter.day + 1) * day_length_ms);
     for (const auto trigger : all_run_triggers)
-      lists.back().push_back({rows::run_term_prefix(trigger_term(trigger, true)),
-                              std::max(request.since, filter.day * day_length_ms),
-                              std::min(request.until, (filter.day + 1) * day_length_ms)});
+      lists.back().push_back({rows::run_term_prefix(trigger_term(trigger, true)), since, until});
+    add_routine(lists.back(), since, until);
   }
   if (!filter.triggers.empty())
     lists.emplace_back();
   for (const auto trigger : filter.triggers)
     for (const auto finished_on_run_date : {true, false})
       lists.back().push_back(range_of(trigger_term(trigger, finished_on_run_date)));
-  if (!request.statuses.empty())
-    lists.emplace_back();
-  for (const auto status : end_statuses)
-    for (const auto late : {true, false})
-      if (std::ranges::count(request.statuses, status) > 0)
-        lists.back().push_back(
-          {rows::ended_from(status, late, 0).substr(0, rows::ended_prefix_size), request.since,
-           request.until});
+  if (std::ranges::count(filter.triggers, run_trigger::schedule) > 0)
+    add_routine(lists.back(), request.since, request.until);
   return lists;
-}
-
-void add_postings(merged_scan& scan, shard_no shard, const posting_list& list,
-                  const std::string& below) {
-  for (const auto& range : list) {
-    const auto high = end_time_suffix(range.until);
-    scan.add(shard, range.prefix, end_time_suffix(range.since),
-             below.empty() ? high : std::min(high, below));
-  }
 }
 
 /// How far back the first rows of a list reach: the lower, the rarer. Empty if they are all.
@@ -71,7 +47,7 @@ std::string sample_reach(reader& read, shard_no shard, const posting_list& list,
                          const std::string& below) {
   constexpr auto sample_size = 12;
   merged_scan sample{read, true};
-  add_postings(sample, shard, list, below);
+  sample.add_postings(shard, list, below);
   auto row = sample.next();
   for (auto count = 1; row && count < sample_size; ++count)
     row = sample.next();
@@ -93,7 +69,8 @@ std::optional<std::string> workflow_with_older_runs(reader& read, const workflow
     const auto census
       = read.take(read_row<census_state>(read.from.rows(shard), census_key)).value_or(std::nullopt);
     const auto is_upgrading = census && (!census->has_records || census->due != 0);
-    scan.add(shard, is_upgrading ? "W" : rows::facet_prefix(facet::unsearchable_runs));
+    scan.add(shard, is_upgrading ? "W" : rows::facet_prefix(facet::unsearchable_runs), {}, {},
+             read.scope(shard, filter));
   }
   while (const auto row = scan.next())
     if (has_older_runs(row->id()))
@@ -108,7 +85,7 @@ std::optional<std::string> workflow_with_term(reader& read, const query& request
   merged_scan scan{read, true};
   for (shard_no shard = 0; shard < read.from.shards; ++shard)
     if (id.empty() || shard == shard_of(workflow_entity(id), read.from.shards))
-      add_postings(scan, shard, {{rows::run_term_prefix(term), request.since, request.until}}, {});
+      scan.add_postings(shard, {{rows::run_term_prefix(term), request.since, request.until}}, {});
   while (const auto row = scan.next())
     if (read.matches(row->id_after_time(), request.filter))
       return row->id_after_time();
@@ -129,7 +106,14 @@ bool run_filter::matches(const run_summary& run) const {
 
 void add_search_candidates(merged_scan& scan, reader& read, shard_no shard, const query& request,
                            const run_filter& filter, const std::string& below) {
-  const auto lists = posting_lists(request, filter);
+  auto lists = posting_lists(request, filter);
+  if (!request.statuses.empty() || !read.scope(shard, request.filter).is_all()) {
+    auto& ended = lists.emplace_back();
+    for (const auto ended_as : end_statuses)
+      if (request.statuses.empty() || std::ranges::count(request.statuses, ended_as) > 0)
+        std::ranges::move(ended_postings(read, shard, ended_as, request),
+                          std::back_inserter(ended));
+  }
   std::size_t rarest = 0;
   auto lowest = lists.size() > 1 ? sample_reach(read, shard, lists.front(), below) : std::string{};
   for (std::size_t at = 1; at < lists.size() && !lowest.empty(); ++at)
@@ -137,7 +121,7 @@ void add_search_candidates(merged_scan& scan, reader& read, shard_no shard, cons
       lowest = std::move(reach);
       rarest = at;
     }
-  add_postings(scan, shard, lists.at(rarest), below);
+  scan.add_postings(shard, lists.at(rarest), below);
 }
 
 rows::ended_key parse_search_candidate(const merged_scan::item& row) {

@@ -19,7 +19,7 @@ public:
   bool add_running() {
     constexpr auto running_max = 2000;
     merged_scan scan{read_};
-    scan.add_all("A");
+    scan.add_workflows("A", request_.filter);
     for (auto count = 0; count < running_max;) {
       const auto row = scan.next();
       if (!row)

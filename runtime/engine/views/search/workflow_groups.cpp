@@ -1,6 +1,6 @@
 #include "runtime/engine/views/search/workflow_groups.hpp"
 
-#include "runtime/engine/views/survey/reader.hpp"
+#include "runtime/engine/views/lists/name_pages.hpp"
 #include "runtime/model/environments/names.hpp"
 
 #include <algorithm>
@@ -30,22 +30,15 @@ using workflow_state_visitor = std::function<void(const workflow_state&)>;
 workflow_page visit_all_workflows(reader& read, const query& request,
                                   const workflow_state_visitor& visit) {
   merged_scan scan{read};
-  const auto prefix = model::environment_prefix(request.filter.environment);
-  scan.add_all("W", std::max(prefix, request.cursor + '\1'), prefix + '\x7f');
-  workflow_page page;
-  auto has_visible = false;
-  while (const auto row = scan.next()) {
-    const auto is_visible = read.from.shows_workflow(row->id());
-    // The cursor names a hidden workflow only if the page cannot move on otherwise.
-    if (is_visible || !has_visible)
-      page.cursor = row->id();
-    has_visible = has_visible || is_visible;
-    if (const auto state = is_visible ? read.take(model::decode<workflow_state>(row->value))
-                                      : std::nullopt)
+  scan.add_workflows("W", request.filter, after_name(request.cursor));
+  const auto end = page_by_name(read, scan, [&](const merged_scan::item& row) {
+    if (!read.from.shows_workflow(row.id()))
+      return page_step::skipped;
+    if (const auto state = read.take(model::decode<workflow_state>(row.value)))
       visit(*state);
-  }
-  page.more = scan.more();
-  return page;
+    return page_step::listed;
+  });
+  return {.found = {}, .cursor = end.cursor, .more = end.more};
 }
 
 workflow_page visit_workflows_by_status(reader& read, query request,

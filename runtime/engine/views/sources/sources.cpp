@@ -8,6 +8,7 @@
 #include "runtime/engine/signal/source/decode.hpp"
 #include "runtime/engine/signal/source/rules.hpp"
 #include "runtime/engine/views/catalog/unwritten_tables.hpp"
+#include "runtime/engine/views/lists/name_pages.hpp"
 #include "runtime/engine/views/size.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/sources/types.hpp"
@@ -57,21 +58,16 @@ result<std::optional<source_view>> find_source(const shard_reader& from,
 
 result<std::vector<source_view>> all_sources(const shard_reader& from, const std::string& after,
                                              std::size_t count) {
+  survey::reader read{from};
+  survey::merged_scan scan{read, false, std::numeric_limits<std::size_t>::max()};
+  auto prefix = rows::source({});
+  prefix.pop_back();
+  scan.add_names(prefix, from.reached_signals(), survey::after_name(after));
   std::vector<source_view> sources;
-  for (shard_no shard = 0; shard < from.shards; ++shard) {
-    const auto before = sources.size();
-    const auto scanned = scan_sources(from.rows(shard), after, [&](source_view source) {
-      if (from.shows_signal(source.definition.signal))
-        sources.push_back(std::move(source));
-      return sources.size() - before < count;
-    });
-    TUTTI_TRY(scanned);
-  }
-  std::sort(sources.begin(), sources.end(), [](const auto& left, const auto& right) {
-    return left.definition.signal < right.definition.signal;
-  });
-  sources.resize(std::min(sources.size(), count));
-  return sources;
+  for (auto row = scan.next(); row && sources.size() < count; row = scan.next())
+    if (from.shows_signal(row->id()))
+      sources.push_back(TUTTI_TRY(model::decode<source_view>(row->value)));
+  return read.finish(std::move(sources));
 }
 
 boost::json::object source_json(const source_view& source, time_ms now) {

@@ -74,7 +74,11 @@ private:
   void each_workflow(const std::string& prefix, const visitor& visit,
                      std::size_t per_workflow = 1) {
     merged_scan scan{read_};
-    scan.add_all(prefix);
+    // A paused attempt is in the shard of its step.
+    if (prefix == "b")
+      scan.add_all(prefix);
+    else
+      scan.add_workflows(prefix, asked_.filter);
     std::map<std::string, std::size_t> seen;
     while (const auto at = scan.next()) {
       const auto id = at->id();

@@ -96,7 +96,11 @@ const std::vector<std::string>& data_lineage::workflows_with(facet kind, const s
   const auto [entry, is_new] = workflows_.try_emplace(rows::facet_prefix(kind, name));
   if (is_new) {
     merged_scan scan{read_, false, found_max};
-    scan.add_all(entry->first);
+    // A hidden user of a signal is a restricted node.
+    if (kind == facet::signal)
+      scan.add_all(entry->first);
+    else
+      scan.add_workflows(entry->first);
     while (const auto row = scan.next())
       entry->second.push_back(row->id());
     incomplete_ = incomplete_ || scan.more();
@@ -218,16 +222,13 @@ std::map<std::string, lineage_node> tables_with_short_name(reader& read, const s
   const auto suffix = '.' + lower(name.substr(table_start));
   const auto server = table_start == 0 ? "" : lower(name.substr(0, table_start - 1)) + ':';
   std::map<std::string, lineage_node> found;
-  merged_scan scan{read};
-  scan.add_all(rows::facet_prefix(facet::dataset).substr(0, 2));
-  for (auto row = scan.next(); row && found.size() < 2; row = scan.next()) {
-    const auto full = row->id();
-    if (!('.' + full).ends_with(suffix) || full.find('/') != std::string::npos)
+  for (const auto& id : read.table_users(name)) {
+    if (found.size() > 1 || !model::environment_of(id).empty())
       continue;
-    const std::string workflow_id{row->suffix().data() + full.size() + 1};
-    for (const auto& link : read.datasets(workflow_id, full))
+    for (const auto& link : read.datasets(id))
       if (const auto node = node_of_dataset(link.dataset.id());
-          lower(node.name_space + ':').starts_with(server))
+          lower('.' + node.name).ends_with(suffix) && node.name.find('/') == std::string::npos
+          && lower(node.name_space + ':').starts_with(server))
         found.emplace(node.id(), node);
   }
   return found;

@@ -154,7 +154,8 @@ open_failures find_open_failures(reader& read, const query& request) {
   for (const auto status : {model::run_status::failed, model::run_status::timed_out}) {
     for (shard_no shard = 0; shard < read.from.shards; ++shard)
       recent.add_ended(shard, status, request);
-    last_results.add_all(rows::facet_prefix(facet::last_status, to_string(status)));
+    last_results.add_workflows(rows::facet_prefix(facet::last_status, to_string(status)),
+                               request.filter);
   }
   while (const auto entry = recent.next())
     add(read.run_at(entry->key));

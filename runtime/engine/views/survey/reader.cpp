@@ -1,8 +1,10 @@
 #include "runtime/engine/views/survey/reader.hpp"
 
+#include "runtime/base/invariant.hpp"
 #include "runtime/base/not_found.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/engine/census/state.hpp"
+#include "runtime/engine/rows/row_key.hpp"
 #include "runtime/model/environments/names.hpp"
 
 #include <algorithm>
@@ -83,14 +85,47 @@ bool reader::has_use_index(shard_no shard) {
   return at->second;
 }
 
+time_ms reader::project_runs_since(shard_no shard) {
+  const auto [at, fresh] = project_runs_.try_emplace(shard, far_future_ms);
+  if (fresh && has_use_index(shard))
+    at->second
+      = take(load_census({}, from.rows(shard))).value_or(census_memory{}).state.project_runs_since;
+  return at->second;
+}
+
+const prefix_set& reader::scope(shard_no shard, const workflow_filter& filter) {
+  const auto [at, fresh] = scopes_[filter].try_emplace(shard);
+  if (fresh && !failed())
+    at->second = find_scope(*this, shard, filter);
+  return at->second;
+}
+
+std::set<std::string> reader::table_users(const std::string& name) {
+  merged_scan scan{*this};
+  scan.add_workflows(rows::facet_prefix(facet::bare_table, bare_table_name(name)));
+  // Links that are stored as before protocol 6 are not in that index.
+  scan.add_workflows(rows::facet_prefix(facet::dataset_links));
+  std::set<std::string> ids;
+  while (const auto found = scan.next())
+    ids.insert(found->id());
+  return ids;
+}
+
 std::string reader::producer_prefix(shard_no shard, const std::string& signal) {
   return rows::facet_prefix(has_use_index(shard) ? facet::producer : facet::signal, signal);
 }
 
 bool reader::matches(const std::string& id, const workflow_filter& filter) {
-  const auto* x = filter.workflow.empty() || filter.workflow == id ? entry(id) : nullptr;
-  if (!x || !id.starts_with(model::environment_prefix(filter.environment) + filter.prefix)
+  if ((!filter.workflow.empty() && filter.workflow != id)
+      || !id.starts_with(model::environment_prefix(filter.environment) + filter.prefix)
       || (filter.production && !model::environment_of(id).empty()))
+    return false;
+  // A scope that is in use saves the reads.
+  if (scopes_.contains(filter)
+      && !scope(shard_of(workflow_entity(id), from.shards), filter).contains(id + '\0'))
+    return false;
+  const auto* x = entry(id);
+  if (!x)
     return false;
   const auto has_part = [part = lower(filter.part)](const std::string& whole) {
     return lower(whole).find(part) != std::string::npos;
@@ -161,15 +196,51 @@ std::int64_t reader::usual_ms(const std::string& id) {
 
 // -- merged_scan ----------------------------------------------------------------------------------
 
+void merged_scan::open(source range) {
+  refill(range);
+  if (!range.buffered.empty())
+    sources_.push_back(std::move(range));
+}
+
 void merged_scan::add(shard_no shard, const std::string& prefix, const std::string& low,
-                      const std::string& high) {
-  source x{.shard = shard,
-           .prefix_size = prefix.size(),
-           .from = prefix + low,
-           .to = high.empty() ? rows::range_of_prefix(prefix).second : prefix + high};
-  refill(x);
-  if (!x.buffered.empty())
-    sources_.push_back(std::move(x));
+                      const std::string& high, const prefix_set& scope) {
+  invariant(!descending_ || scope.is_all(), "a scope is read in ascending order");
+  open({.shard = shard,
+        .prefix_size = prefix.size(),
+        .from = prefix + low,
+        .to = high.empty() ? rows::range_of_prefix(prefix).second : prefix + high,
+        .scope = scope});
+}
+
+void merged_scan::add_workflows(const std::string& prefix, const workflow_filter& filter,
+                                const std::string& low) {
+  for (shard_no shard = 0; shard < read_.from.shards; ++shard)
+    add(shard, prefix, low, {}, read_.scope(shard, filter));
+}
+
+void merged_scan::add_names(const std::string& prefix, const prefix_set& scope,
+                            const std::string& low) {
+  for (shard_no shard = 0; shard < read_.from.shards; ++shard)
+    add(shard, prefix, low, {}, scope);
+}
+
+void merged_scan::add_items(std::deque<item> items) {
+  open({.from = {}, .to = {}, .buffered = std::move(items)});
+}
+
+void merged_scan::add_postings(shard_no shard, const posting_list& list, const std::string& below) {
+  const auto suffix_at = [](time_ms time) {
+    return rows::key_builder{'Y'}.number(time).key.substr(1);
+  };
+  for (const auto& range : list) {
+    const auto high = suffix_at(range.until);
+    open({.shard = shard,
+          .prefix_size = range.prefix.size(),
+          .from = range.prefix + suffix_at(range.since),
+          .to = range.prefix + (below.empty() ? high : std::min(high, below)),
+          .scope = prefix_set::all(),
+          .ended_prefix = range.ended_prefix});
+  }
 }
 
 void merged_scan::add_all(const std::string& prefix, const std::string& low,
@@ -180,19 +251,12 @@ void merged_scan::add_all(const std::string& prefix, const std::string& low,
 
 void merged_scan::add_producers(const std::string& signal) {
   for (shard_no shard = 0; shard < read_.from.shards; ++shard)
-    add(shard, read_.producer_prefix(shard, signal));
+    add(shard, read_.producer_prefix(shard, signal), {}, {}, read_.scope(shard, {}));
 }
 
 void merged_scan::add_ended(shard_no shard, model::run_status ended_as, const query& asked,
                             const std::string& below) {
-  constexpr auto size = rows::ended_prefix_size;
-  for (const bool late : {true, false}) {
-    const auto low = rows::ended_from(ended_as, late, asked.since);
-    const auto high = rows::ended_from(ended_as, late, asked.until).substr(size);
-    if (late || asked.late_by_ms == 0)
-      add(shard, low.substr(0, size), low.substr(size),
-          below.empty() ? high : std::min(high, below));
-  }
+  add_postings(shard, ended_postings(read_, shard, ended_as, asked), below);
 }
 
 void merged_scan::refill(source& x) {
@@ -204,7 +268,9 @@ void merged_scan::refill(source& x) {
     return x.buffered.size() < x.batch;
   };
   const auto& shard = read_.from.rows(x.shard);
-  read_.take(descending_ ? shard.scan_back(x.from, x.to, keep) : shard.scan(x.from, x.to, keep));
+  read_.take(descending_
+               ? shard.scan_back(x.from, x.to, keep)
+               : scan_scope(shard, x.from.substr(0, x.prefix_size), x.scope, x.from, x.to, keep));
   if (x.buffered.size() < x.batch)
     x.from = x.to;
   else if (descending_)
@@ -234,16 +300,20 @@ std::optional<merged_scan::item> merged_scan::next() {
     return std::nullopt;
   auto out = std::move(last_->buffered.front());
   last_->buffered.pop_front();
+  if (const auto& prefix = last_->ended_prefix; !prefix.empty())
+    out.key.replace(0, std::exchange(out.prefix_size, prefix.size()), prefix);
   return out;
 }
 
 void merged_scan::skip_id(const item& last) {
   const auto behind = last.key.substr(0, last.prefix_size) + last.id() + '\1';
+  const auto had_rows = !last_->buffered.empty();
   while (!last_->buffered.empty() && last_->buffered.front().key < behind)
     last_->buffered.pop_front();
   if (last_->from < behind) {
     last_->from = behind;
-    last_->batch = 4;
+    if (had_rows)
+      last_->batch = 4;
   }
 }
 

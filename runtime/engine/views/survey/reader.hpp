@@ -2,6 +2,7 @@
 
 #include "runtime/engine/index/datasets.hpp"
 #include "runtime/engine/index/uses.hpp"
+#include "runtime/engine/views/lists/scope.hpp"
 #include "runtime/engine/views/survey/survey.hpp"
 #include "runtime/engine/views/why.hpp"
 
@@ -9,13 +10,14 @@
 #include <limits>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
 
 namespace tutti::engine::views::survey {
 
-/// Index rows that one walk of an answer may visit.
+/// A page ends after this many index rows.
 inline constexpr std::size_t visits_max = 5000;
 
 struct known_run {
@@ -70,6 +72,12 @@ public:
   /// Those of this name, in any namespace and letter case.
   std::span<const dataset_link> datasets(const std::string& id, const std::string& name);
   bool has_use_index(shard_no shard);
+  /// Since when the finished runs of the shard are indexed by project.
+  time_ms project_runs_since(shard_no shard);
+  /// Includes the workflows of the shard that `matches` accepts.
+  const prefix_set& scope(shard_no shard, const workflow_filter& filter);
+  /// Includes the workflows that use a table with the `bare_table_name` of `name`.
+  std::set<std::string> table_users(const std::string& name);
   /// The IDs that follow it include the shard's workflows that announce the signal.
   std::string producer_prefix(shard_no shard, const std::string& signal);
   /// False if there is no such workflow.
@@ -94,6 +102,8 @@ private:
   std::map<std::string, std::vector<use>> uses_;
   std::map<std::string, std::vector<dataset_link>> datasets_;
   std::map<shard_no, bool> use_indexes_;
+  std::map<shard_no, time_ms> project_runs_;
+  std::map<workflow_filter, std::map<shard_no, prefix_set>> scopes_;
 };
 
 /// Merges ranges of rows from several shards, in the order of their keys behind the prefix.
@@ -119,13 +129,22 @@ public:
       rows_max_(rows_max) {}
 
   /// Adds the keys of a shard whose suffix is in [low, high). An empty `high` is no bound.
+  /// Only an ascending scan can have a scope.
   void add(shard_no shard, const std::string& prefix, const std::string& low = {},
-           const std::string& high = {});
+           const std::string& high = {}, const prefix_set& scope = prefix_set::all());
   void add_all(const std::string& prefix, const std::string& low = {},
                const std::string& high = {});
+  /// Adds the scope of the filter, in an index by workflow ID that is in each workflow's shard.
+  void add_workflows(const std::string& prefix, const workflow_filter& filter = {},
+                     const std::string& low = {});
+  /// Adds the rows of an index by name that are in the scope.
+  void add_names(const std::string& prefix, const prefix_set& scope, const std::string& low = {});
+  /// Adds rows that are not stored. @pre they are sorted
+  void add_items(std::deque<item> items);
+  void add_postings(shard_no shard, const posting_list& list, const std::string& below);
   /// Adds the `producer_prefix` of all shards.
   void add_producers(const std::string& signal);
-  /// Adds the runs that ended in [since, until); their suffix begins with the end time.
+  /// Adds the `ended_postings`; their suffix begins with the end time.
   void add_ended(shard_no shard, model::run_status ended_as, const query& asked,
                  const std::string& below = {});
 
@@ -144,8 +163,11 @@ private:
     std::string to;
     std::size_t batch = 4;
     std::deque<item> buffered{};
+    prefix_set scope{};
+    std::string ended_prefix{}; ///< as in `posting_range`
   };
 
+  void open(source range);
   void refill(source& x);
   source* head();
 

@@ -158,7 +158,7 @@ private:
         continue;
       }
       if (table != 'Y' && wants(asked_, live))
-        scan.add(shard, {table}, std::max(id, behind + '\0'), id.empty() ? "" : id + '\1');
+        scan.add(shard, {table}, behind + '\0', {}, read_.scope(shard, asked_.filter));
       for (const auto ended_as : end_statuses)
         if (table == 'Y' && wants(asked_, ended_as))
           scan.add_ended(shard, ended_as, asked_, behind);

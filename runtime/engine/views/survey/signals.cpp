@@ -4,6 +4,7 @@
 #include "runtime/engine/signal/retention.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/trigger/keyed_join.hpp"
+#include "runtime/engine/views/lists/name_pages.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/signals/table_names.hpp"
 
@@ -167,29 +168,21 @@ void add_started_runs(json::array& events, reader& read, const std::string& name
 json_result signal_names(const shard_reader& from, const query& asked) {
   reader read{from};
   merged_scan scan{read};
-  scan.add_all("g", asked.cursor + '\1');
-  scan.add_all(rows::facet_prefix(facet::signal).substr(0, 2), asked.cursor + '\1');
+  for (const auto& prefix : {std::string{"g"}, rows::facet_start(facet::signal)})
+    scan.add_names(prefix, from.reached_signals(), after_name(asked.cursor));
   json::array elements;
   page_budget budget;
-  std::string cursor;
-  const auto page = [&](bool more) {
-    if (from.visible && (!elements.empty() || !more))
-      cursor = elements.empty() ? "" : text_in(elements.back().as_object(), "name");
-    return read.finish(page_of(std::move(elements), cursor, more));
-  };
-  while (const auto at = scan.next()) {
-    scan.skip_id(*at);
-    const auto name = at->id();
-    if (name != cursor && lower(name).find(lower(asked.filter.part)) != std::string::npos
-        && from.shows_signal(name)
-        && (!asked.filter.part.empty() || !is_unnamed_table(read, name))) {
-      if (elements.size() == asked.first || budget.full())
-        return page(true);
-      budget.add(elements.emplace_back(signal_json(read, name)));
-    }
-    cursor = name;
-  }
-  return page(scan.more());
+  const auto end = page_by_name(read, scan, [&](const merged_scan::item& row) {
+    const auto name = row.id();
+    if (lower(name).find(lower(asked.filter.part)) == std::string::npos || !from.shows_signal(name)
+        || (asked.filter.part.empty() && is_unnamed_table(read, name)))
+      return page_step::skipped;
+    if (elements.size() == asked.first || budget.full())
+      return page_step::full;
+    budget.add(elements.emplace_back(signal_json(read, name)));
+    return page_step::listed;
+  });
+  return read.finish(page_of(std::move(elements), end.cursor, end.more));
 }
 
 } // namespace tutti::engine::views::survey

@@ -16,7 +16,7 @@ namespace {
 
 /// Workflows whose triggers one answer follows, at least a page. Others count with one start.
 constexpr std::size_t followed_max = 200;
-/// Up to so many workflows of an owner or a tag are followed without the index of all starts.
+/// The same for the workflows of an owner or a tag.
 constexpr std::size_t followed_of_facet_max = 1000;
 /// Beyond this count only starts that belong on the page are worked out.
 constexpr std::int64_t starts_counted_max = 5000;
@@ -68,39 +68,56 @@ void follow_triggers(start_list& list, reader& read, const std::string& id, cons
 
 /// Where the scan of the next starts begins. A cursor is `TIME:WORKFLOW`.
 result<std::string> first_start_row(const query& request) {
-  // A schedule whose start is just being made is still listed under that start.
-  constexpr std::int64_t lag_ms = 600'000;
   const auto& cursor = request.cursor;
-  auto time = std::max<time_ms>(0, request.now - lag_ms);
+  // A schedule that is catching up is listed under a start in the past.
   if (cursor.empty())
-    return rows::next_start(time, {}).substr(1);
+    return std::string{};
+  time_ms time = 0;
   const auto [end, failure] = std::from_chars(cursor.data(), cursor.data() + cursor.size(), time);
   if (failure != std::errc{} || *end != ':' || time < 0)
     return bad_request("cursor must be the next_cursor of an earlier response");
   return rows::next_start(time, end + 1).substr(1) + '\0';
 }
 
-/// False if the filter matches too many workflows.
-bool follow_matches(start_list& list, reader& read, const query& request) {
-  const auto& filter = request.filter;
-  if (filter == workflow_filter{} || !request.cursor.empty())
-    return false;
-  auto few = request;
-  few.first = filter.owner.empty() && filter.tag.empty() ? followed_max : followed_of_facet_max;
-  const auto matching = read.take(match_workflows(read.from, few));
-  if (!matching || matching->more)
-    return false;
-  for (const auto& workflow : matching->found)
-    follow_triggers(list, read, workflow.id, request);
-  return true;
+/// The rows in [low, high) that the index of starts has for a scope, made from its schedules.
+/// Nothing if it has too many.
+std::optional<std::deque<merged_scan::item>> starts_of_scope(reader& read, shard_no shard,
+                                                             const prefix_set& scope,
+                                                             const std::string& low,
+                                                             const std::string& high) {
+  if (scope.is_all())
+    return std::nullopt;
+  merged_scan schedules{read, false, scope_rows_max(read.from.shards)};
+  schedules.add(shard, "f", {}, {}, scope);
+  std::deque<merged_scan::item> found;
+  while (const auto row = schedules.next()) {
+    const auto schedule = read.take(model::decode<schedule_state>(row->value));
+    const auto time = schedule ? next_run(*schedule) : 0;
+    merged_scan::item start{rows::next_start(time, row->id()), {}, 1};
+    if (time != 0 && low <= start.suffix() && start.suffix() < high)
+      found.push_back(std::move(start));
+  }
+  std::ranges::sort(found, {}, &merged_scan::item::key);
+  return schedules.more() ? std::nullopt : std::optional{std::move(found)};
+}
+
+void add_next_starts(merged_scan& scan, reader& read, const query& request,
+                     const std::string& low) {
+  const auto high = rows::next_start(request.until + 1, {}).substr(1);
+  for (shard_no shard = 0; shard < read.from.shards; ++shard)
+    if (auto found = starts_of_scope(read, shard, read.scope(shard, request.filter), low, high))
+      scan.add_items(std::move(*found));
+    else
+      scan.add(shard, "3", low, high);
 }
 
 /// Follows the workflows in the order of their next starts, and notes where that has ended.
 status follow_index(start_list& list, reader& read, const query& request, starts_response& out) {
   const auto first_row = TUTTI_TRY(first_start_row(request));
-  const auto limit = std::max(followed_max, request.first);
+  const auto has_facet = !request.filter.owner.empty() || !request.filter.tag.empty();
+  const auto limit = std::max(has_facet ? followed_of_facet_max : followed_max, request.first);
   merged_scan scan{read};
-  scan.add_all("3", first_row, rows::next_start(request.until + 1, {}).substr(1));
+  add_next_starts(scan, read, request, first_row);
   std::set<std::string> seen;
   time_ms last_time = 0;
   std::string last_id;
@@ -134,8 +151,7 @@ json_result starts(const shard_reader& from, const query& asked) {
   reader read{from};
   start_list list;
   starts_response out{.now = asked.now, .until = asked.until};
-  if (!follow_matches(list, read, asked))
-    TUTTI_TRY(follow_index(list, read, asked, out));
+  TUTTI_TRY(follow_index(list, read, asked, out));
   out.count = list.count;
   out.incomplete = list.incomplete || !out.next_cursor.empty();
   for (auto& start : list.earliest)

@@ -23,7 +23,7 @@ struct workflow_filter {
   std::string prefix{};      ///< of the id, without that of the environment
   bool production = false;   ///< excludes the workflows of all environments
 
-  bool operator==(const workflow_filter&) const = default;
+  auto operator<=>(const workflow_filter&) const = default;
 };
 
 /// Later than any time that is stored.

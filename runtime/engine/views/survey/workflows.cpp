@@ -1,6 +1,6 @@
+#include "runtime/engine/views/lists/name_pages.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
 #include "runtime/engine/views/survey/run_fields.hpp"
-#include "runtime/model/environments/names.hpp"
 
 #include <algorithm>
 
@@ -39,18 +39,25 @@ std::string status_prefix(model::run_status x) {
   }
 }
 
-/// The narrowest indexes that hold all matches. The workflow id follows each prefix.
-std::vector<std::string> candidate_prefixes(const query& asked) {
-  std::vector<std::string> out;
-  if (!asked.inactive && std::ranges::count(asked.statuses, model::run_status::succeeded) == 0)
-    std::ranges::transform(asked.statuses, std::back_inserter(out), status_prefix);
-  if (!out.empty())
-    return out;
-  if (!asked.filter.tag.empty())
-    return {rows::facet_prefix(facet::tag, asked.filter.tag)};
-  if (!asked.filter.owner.empty())
-    return {rows::facet_prefix(facet::owner, asked.filter.owner)};
-  return {"W"};
+/// Adds the narrowest indexes that hold all matches.
+void add_candidate_workflows(merged_scan& scan, reader& read, const query& request) {
+  const auto low = after_name(request.cursor);
+  // What an index selects need not be in the scope too.
+  auto rest = request.filter;
+  if ((request.inactive || !request.statuses.empty())
+      && std::ranges::count(request.statuses, model::run_status::succeeded) == 0) {
+    for (const auto wanted : request.statuses)
+      scan.add_workflows(status_prefix(wanted), rest, low);
+    for (shard_no shard = 0; request.inactive && shard < read.from.shards; ++shard)
+      scan.add(shard, read.has_use_index(shard) ? rows::facet_prefix(facet::inactive) : "W", low,
+               {}, read.scope(shard, rest));
+  } else if (!rest.tag.empty()) {
+    scan.add_workflows(rows::facet_prefix(facet::tag, std::exchange(rest.tag, {})), rest, low);
+  } else if (!rest.owner.empty()) {
+    scan.add_workflows(rows::facet_prefix(facet::owner, std::exchange(rest.owner, {})), rest, low);
+  } else {
+    scan.add_workflows("W", rest, low);
+  }
 }
 
 json_result filtered_list(reader& read, const query& asked) {
@@ -94,32 +101,19 @@ void add_tags_and_runs(json::object& out, reader& read, std::size_t run_count) {
 result<workflow_page> match_workflows(const shard_reader& from, const query& asked) {
   reader read{from};
   merged_scan scan{read};
-  const auto& only = asked.filter.workflow;
-  const auto low = only.empty()
-                     ? model::environment_prefix(asked.filter.environment) + asked.filter.prefix
-                     : only;
-  const auto high = low.empty() ? low : low + (only.empty() ? '\x7f' : '\1');
-  for (const auto& prefix : candidate_prefixes(asked))
-    scan.add_all(prefix, std::max(low, asked.cursor + '\1'), high);
-  workflow_page out;
-  while (const auto at = scan.next()) {
-    scan.skip_id(*at);
-    const auto id = at->id();
-    const auto state = id != out.cursor && read.matches(id, asked.filter) ? read.workflow(id)
-                                                                          : std::nullopt;
-    if (state && !is_probe(*state) && has_status(*state, asked)) {
-      out.more = out.found.size() == asked.first;
-      if (out.more)
-        break;
-      out.found.push_back({.id = id, .paused = state->paused});
-    }
-    out.cursor = id;
-  }
-  // The cursor names a hidden workflow only if the page cannot move on otherwise.
-  if (from.visible && (!out.found.empty() || !scan.more()))
-    out.cursor = out.found.empty() ? "" : out.found.back().id;
-  out.more = out.more || scan.more();
-  return read.finish(std::move(out));
+  add_candidate_workflows(scan, read, asked);
+  std::vector<found_workflow> found;
+  const auto end = page_by_name(read, scan, [&](const merged_scan::item& row) {
+    const auto id = row.id();
+    const auto state = read.matches(id, asked.filter) ? read.workflow(id) : std::nullopt;
+    if (!state || is_probe(*state) || !has_status(*state, asked))
+      return page_step::skipped;
+    if (found.size() == asked.first)
+      return page_step::full;
+    found.push_back({.id = id, .paused = state->paused});
+    return page_step::listed;
+  });
+  return read.finish(workflow_page{std::move(found), end.cursor, end.more});
 }
 
 json_result find_workflows(const shard_reader& from, const query& asked, std::size_t run_count) {

@@ -54,7 +54,8 @@ void run_table::record_end(run_ref run, run_summary summary) {
   touch();
 }
 
-void run_table::count_end(run_ref run, const run_summary& summary) {
+void run_table::count_end(run_ref run, run_summary& summary) {
+  summary.has_project_term = gets_project_term(state_.workflow_id, ctx_);
   own_.blocking_failures += blocks(state_, summary) ? 1 : 0;
   index(run, summary);
   // A failed experiment must not raise the alerts of production.

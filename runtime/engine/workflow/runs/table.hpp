@@ -72,7 +72,7 @@ public:
   const std::optional<error>& scan_failure() const { return queue_failure_; }
 
 private:
-  void count_end(run_ref run, const run_summary& summary);
+  void count_end(run_ref run, run_summary& summary);
   void enter_queue(run_ref run);
   void leave_queue(run_ref run);
 

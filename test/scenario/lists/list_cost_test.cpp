@@ -1,0 +1,127 @@
+#include "runtime/engine/views/catalog/unwritten_tables.hpp"
+#include "runtime/engine/views/projects/usage.hpp"
+#include "test/scenario/lists/list_world.hpp"
+
+using namespace tutti;
+using namespace tutti::engine;
+using namespace tutti::scenario;
+
+namespace {
+
+namespace survey = engine::views::survey;
+
+/// Counts each lookup, seek and row.
+class metered_rows : public row_reader {
+public:
+  using visitor = std::function<bool(std::string_view, std::string_view)>;
+
+  metered_rows(const row_reader& rows, std::size_t& reads) : rows_(rows), reads_(reads) {}
+
+  result<std::optional<std::string>> get(std::string_view key) const override {
+    ++reads_;
+    return rows_.get(key);
+  }
+
+  status scan(std::string_view from, std::string_view to, const visitor& visit) const override {
+    return rows_.scan(from, to, counting(visit));
+  }
+
+  status scan_back(std::string_view from, std::string_view to,
+                   const visitor& visit) const override {
+    return rows_.scan_back(from, to, counting(visit));
+  }
+
+private:
+  visitor counting(const visitor& visit) const {
+    ++reads_;
+    return [&](auto key, auto value) {
+      ++reads_;
+      return visit(key, value);
+    };
+  }
+
+  const row_reader& rows_;
+  std::size_t& reads_;
+};
+
+/// The first is `team50`, in the middle of the others.
+void add_projects(list_world& w, int count) {
+  for (auto number = 0; number < count; ++number) {
+    const auto project = fmt::format("team{}", (50 + 37 * number) % 100);
+    for (auto index = 0; index < 8; ++index)
+      w.add({.id = fmt::format("{}.w{}", project, index),
+             .owner = "project:" + project,
+             .minute = 7 * index});
+  }
+}
+
+std::map<std::string, std::size_t> reads_of_lists(const list_world& w, const list_caller& caller,
+                                                  const survey::workflow_filter& filter) {
+  std::size_t reads = 0;
+  std::deque<metered_rows> shards;
+  auto rows = w.reader_of(caller);
+  for (shard_no shard = 0; shard < rows.shards; ++shard)
+    shards.emplace_back(rows.rows(shard), reads);
+  rows.rows = [&](shard_no shard) -> const row_reader& { return shards.at(shard); };
+  std::map<std::string, std::size_t> counts;
+  const auto note = [&](const char* name, const views::json_result& page) {
+    REQUIRE_MESSAGE(page, std::string{name});
+    counts[name] = std::exchange(reads, 0);
+  };
+  survey::query request;
+  request.filter = filter;
+  request.first = 8;
+  request.now = w.now;
+  request.until = w.now + 3'600'000;
+  note("workflows", find_workflows(rows, request, 5));
+  note("runs", find_runs(rows, request));
+  note("run search", search_runs(rows, request, {.triggers = {run_trigger::schedule}}));
+  note("signals", survey::data_catalog(rows, {.first = 8, .now = w.now}));
+  note("datasets", survey::data_catalog(rows, {.lists_datasets = true, .first = 8, .now = w.now}));
+  note("lineage", survey::lineage(rows, {.focus = "team50_w1", .affected = true}));
+  note("project", views::project_usage(rows, {.name = "team50"}));
+  note("table hint", boost::json::value(views::unwritten_table_text(rows, "table:team50/db/x")));
+  // These sum up their whole scope, up to the end of a page.
+  if (caller.who.admin && filter == survey::workflow_filter{})
+    return counts;
+  note("starts", starts(rows, request));
+  note("attention", attention(rows, request));
+  note("failures", failure_causes(rows, request));
+  note("timeline", run_timeline(rows, request));
+  note("groups", workflow_groups(rows, request));
+  return counts;
+}
+
+} // namespace
+
+TEST_CASE("with twenty times as many projects, a list reads at most twice as much") {
+  list_world small;
+  list_world large;
+  add_projects(small, 3);
+  add_projects(large, 60);
+  small.pass_minutes(60);
+  large.pass_minutes(60);
+  const list_caller admin{{.user = "root", .admin = true}};
+  std::vector<std::pair<list_caller, survey::workflow_filter>> cases(5, {admin, {}});
+  cases[1].first = caller_with_grant(access::resource::project, "team50");
+  cases[2].second.owner = "project:team50";
+  cases[3].second.prefix = "team50.";
+  cases[4].second.part = "am50";
+  for (std::size_t at = 0; at < cases.size(); ++at) {
+    const auto few = reads_of_lists(small, cases[at].first, cases[at].second);
+    for (const auto& many : reads_of_lists(large, cases[at].first, cases[at].second))
+      CHECK_MESSAGE(many.second <= 2 * few.at(many.first), many.first, " in case ", at);
+  }
+}
+
+TEST_CASE("a scheduled run of a project has no more index rows than before protocol 6") {
+  const auto index_rows = [](std::uint64_t protocol) {
+    list_world w;
+    w.protocol = [protocol] { return protocol; };
+    w.add({.id = "sales.load", .owner = "ana"});
+    w.pass_minutes(60);
+    REQUIRE(w.rows_of('Y') == 1);
+    return w.rows_with_prefix("#rt");
+  };
+  CHECK(index_rows(6) == index_rows(5));
+}

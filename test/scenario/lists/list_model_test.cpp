@@ -1,0 +1,229 @@
+#include "runtime/base/text.hpp"
+#include "runtime/model/environments/names.hpp"
+#include "test/scenario/lists/list_world.hpp"
+
+using namespace tutti;
+using namespace tutti::engine;
+using namespace tutti::scenario;
+
+namespace {
+
+namespace survey = engine::views::survey;
+using access::resource;
+using lines = std::multiset<std::string>;
+
+void add_random_workflows(list_world& w, std::mt19937& random, int count) {
+  const auto pick = [&](const std::vector<std::string>& all) { return all[random() % all.size()]; };
+  for (; count > 0; --count) {
+    const auto id
+      = pick({"sales.w", "sales.eu.w", "salesx.w", "fin.w", "env--sales--pr.sales.w", "w"})
+        + std::to_string(random() % 8);
+    const auto own = model::project_owner(model::project_of_name(id).value_or("ops"));
+    w.add(
+      {.id = id,
+       .owner = pick({own, own, own, own, "Ana", "project:sales"}),
+       .name = pick({"load", "Monthly revenue of all regions", "Monthly revenue of all stores"}),
+       .tag = pick({"daily", "Gold"}),
+       .viewers = {pick({"group:BI", "user:tom", "user:tom", "user:tom"})},
+       .minute = static_cast<int>(random() % 60),
+       .is_active = !id.ends_with('7')});
+    if (!id.ends_with('7') && random() % 2 == 0)
+      w.start(id);
+  }
+}
+
+/// The fields of each element of all pages.
+template <class List>
+lines all_pages(survey::query request, const std::vector<std::string>& fields, List list) {
+  lines found;
+  for (;;) {
+    const auto page = list(request).value();
+    for (const auto& element : page.at("elements").as_array()) {
+      std::string line;
+      for (const auto& field : fields)
+        line += element.at(field).is_string() ? survey::text_in(element.as_object(), field)
+                                              : "/" + model::to_text(element.at(field));
+      found.insert(line);
+    }
+    const auto* info = page.as_object().if_contains("page_info");
+    if (!info || info->at("has_next_page") == false)
+      return found;
+    request.cursor = survey::text_in(info->as_object(), "end_cursor");
+  }
+}
+
+bool passes(const listed_workflow& one, const survey::workflow_filter& filter) {
+  return one.id.starts_with(filter.prefix)
+         && lower(one.id + "\n" + one.name).find(lower(filter.part)) != std::string::npos
+         && (filter.owner.empty() || lower(one.owner) == filter.owner)
+         && (filter.tag.empty() || lower(one.tag) == filter.tag);
+}
+
+/// By list, from each workflow in turn.
+std::map<std::string, lines> filter_all(const list_world& w, const list_caller& caller,
+                                        const survey::workflow_filter& filter) {
+  std::map<std::string, lines> lists;
+  const auto rows = w.reader();
+  survey::reader read{rows};
+  for (const auto& [id, one] : w.workflows) {
+    if (w.shows(caller, resource::signal, id + "/out"))
+      lists["signals"].insert(id + "/out");
+    if (!w.shows(caller, resource::workflow, id) || !passes(one, filter))
+      continue;
+    const auto is_production = model::environment_of(id).empty();
+    lists["workflows"].insert(id);
+    lists[one.is_active ? "starts" : "inactive"].insert(id);
+    if (is_production)
+      lists["datasets"].insert(list_world::table_of(id));
+    if (is_production && id.ends_with('3'))
+      lists["attention"].insert(id);
+    for (const auto& [name, run] : read.last_runs(id, 100)) {
+      const auto line = fmt::format("{}/{}", id, name.instance_id);
+      lists["runs"].insert(line);
+      if (run.trigger == run_trigger::schedule)
+        lists["scheduled"].insert(line);
+      if (run.day == w.now / 86'400'000)
+        lists["today"].insert(line);
+      if (is_production)
+        lists["timeline"].insert(fmt::format(R"({}[{},1,"{}",{},0])", id, name.instance_id,
+                                             to_string(run.status), run.start_time));
+    }
+  }
+  return lists;
+}
+
+lines timeline_lines(const shard_reader& rows, const survey::query& request) {
+  lines found;
+  const auto timeline = survey::run_timeline(rows, request).value();
+  for (const auto& project : timeline.at("projects").as_array())
+    for (const auto& lane : project.at("workflows").as_array())
+      for (const auto& run : lane.at("runs").as_array())
+        found.insert(survey::text_in(lane.as_object(), "workflow_id") + model::to_text(run));
+  return found;
+}
+
+std::multimap<std::string, lines> read_lists(const shard_reader& rows, survey::query request) {
+  std::multimap<std::string, lines> lists;
+  const auto add = [&](const char* name, const std::vector<std::string>& fields, auto list) {
+    lists.emplace(name, all_pages(request, fields, list));
+  };
+  const auto add_runs = [&](const char* name, const survey::run_filter& filter) {
+    add(name, {"workflow_id", "workflow_instance_id"},
+        [&](const auto& page) { return search_runs(rows, page, filter); });
+  };
+  const auto workflows = [&](const auto& page) { return find_workflows(rows, page, 0); };
+  request.first = 7;
+  add("workflows", {"workflow_id"}, workflows);
+  add_runs("runs", {});
+  add_runs("scheduled", {.triggers = {run_trigger::schedule}});
+  add_runs("today", {.day = request.now / 86'400'000});
+  if (request.filter == survey::workflow_filter{}) {
+    add("signals", {"name"}, [&](const auto& page) { return signal_names(rows, page); });
+    for (const auto datasets : {false, true})
+      add(datasets ? "datasets" : "signals", {"name"}, [&](const auto& page) {
+        return survey::data_catalog(
+          rows, {.lists_datasets = datasets, .first = 7, .cursor = page.cursor, .now = page.now});
+      });
+  }
+  request.first = 1;
+  add("attention", {"workflow_id"}, [&](const auto& page) { return attention_page(rows, page); });
+  request.first = 1000;
+  request.next_only = true;
+  add("starts", {"workflow_id"}, [&](const auto& page) { return starts(rows, page); });
+  lists.emplace("timeline", timeline_lines(rows, request));
+  request.inactive = true;
+  add("inactive", {"workflow_id"}, workflows);
+  return lists;
+}
+
+void compare_lists(const list_world& w) {
+  const std::vector<list_caller> callers{{{.user = "root", .admin = true}},
+                                         {{.user = "Ana"}},
+                                         {{.user = "joe", .groups = {"BI"}}},
+                                         {{.user = "project:fin"}},
+                                         caller_with_grant(resource::project, "sales"),
+                                         caller_with_grant(resource::project, "sales@p*"),
+                                         caller_with_grant(resource::name_space, "sales"),
+                                         caller_with_grant(resource::signal, "fin.*"),
+                                         caller_with_grant(resource::workflow,
+                                                           w.workflows.rbegin()->first)};
+  std::vector<survey::workflow_filter> filters(7);
+  filters[1].owner = "ana";
+  filters[2].tag = "gold";
+  filters[3].prefix = "sales.eu.";
+  filters[4].part = ".W3";
+  filters[5].part = "monthly revenue of all stores";
+  filters[6].part = "x";
+  std::map<std::string, std::size_t> sizes;
+  for (std::size_t at = 0; at < callers.size() * filters.size(); ++at) {
+    const auto& caller = callers[at / filters.size()];
+    survey::query request;
+    request.filter = filters[at % filters.size()];
+    request.now = w.now;
+    auto expected = filter_all(w, caller, request.filter);
+    for (const auto& list : read_lists(w.reader_of(caller), request)) {
+      INFO(list.first, " in case ", at);
+      REQUIRE(fmt::format("{}", list.second) == fmt::format("{}", expected[list.first]));
+      sizes[list.first] += list.second.size();
+    }
+  }
+  for (const auto& size : sizes)
+    CHECK_MESSAGE(size.second > 0, size.first);
+}
+
+} // namespace
+
+TEST_CASE("each list equals a filter over all workflows, before and after an upgrade") {
+  list_world w;
+  std::mt19937 random{1}; // NOLINT(bugprone-random-generator-seed): the case is repeatable
+  w.protocol = [] { return 5; };
+  add_random_workflows(w, random, 30);
+  w.pass_minutes(61);
+  for (const auto kind : {facet::viewer, facet::name_suffix, facet::inactive, facet::bare_table})
+    CHECK(w.rows_with_prefix(rows::facet_start(kind)) == 0);
+  compare_lists(w);
+  w.raise_protocol();
+  w.finish_walks();
+  REQUIRE(w.is_index_complete());
+  CHECK(w.rows_with_prefix(rows::facet_start(facet::bare_table)) == w.workflows.size());
+  add_random_workflows(w, random, 20);
+  auto& shared = w.workflows.begin()->second;
+  change_properties change;
+  change.request.properties.emplace().access_control.emplace().view = shared.viewers = {"everyone"};
+  REQUIRE(w.ask(workflow_entity(shared.id), std::move(change)));
+  w.pass_minutes(61);
+  compare_lists(w);
+  for (const auto& one : w.workflows)
+    REQUIRE(w.ask(workflow_entity(one.first), delete_workflow{"ana"}));
+  w.pass_minutes(60);
+  CHECK(w.rows_of('e') + w.rows_of('Y') + w.rows_with_prefix("#rt") == 0);
+}
+
+TEST_CASE("the pages of attention have the workflows that the summary cannot inspect") {
+  world w{true};
+  for (auto number = 0; number < 120; ++number) {
+    const auto id = fmt::format("p.w{}", number);
+    w.push("dag: parallel\njobs: [job: {id: a, type: shell, command: x}, job: {id: b, type: shell, "
+           "command: x}]\n",
+           {.workflow = id, .retry = {{"a", R"({"error_retry_limit":0})"}}});
+    w.user_error("a", {w.start(id), 0, id});
+  }
+  survey::query request;
+  request.now = w.now;
+  request.first = 200;
+  CHECK(survey::attention(w.reader(), request)->at("incomplete") == true);
+  const auto page_of = [&](const auto& page) { return attention_page(w.reader(), page); };
+  CHECK(all_pages(request, {"kind"}, page_of).count("failing") == 120);
+}
+
+TEST_CASE("a grant on a project or a connection reaches its tables") {
+  const auto reaches = [](resource on, const std::string& name, const char* table) {
+    const auto caller = caller_with_grant(on, name);
+    return access::reach_of(caller.who, caller.grants).signals.contains(table);
+  };
+  CHECK(reaches(resource::project, "sales", "table:sales/db/orders"));
+  CHECK(reaches(resource::connection, "lake", "table:lake/orders"));
+  CHECK(reaches(resource::connection, "*", "env--sales--pr.table:lake/orders"));
+  CHECK(reaches(resource::connection, "env--sales--pr.lake", "env--sales--pr.table:lake/orders"));
+  CHECK_FALSE(reaches(resource::project, "sales", "table:salesx/db/orders"));
+}
