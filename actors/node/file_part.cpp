@@ -88,6 +88,7 @@ file_part::file_part(const config::node_options& options, std::size_t thread_cou
     .call_later = std::bind_front(&file_part::call_later, this),
     .parked = parked_,
     .storage_timeout_ms = options.result_storage_timeout_ms,
+    .logs = with.logs,
     .on_preparing =
       [report = with.report](const std::string& uuid) {
         engine::job_update update;
@@ -104,8 +105,10 @@ file_part::file_part(const config::node_options& options, std::size_t thread_cou
       },
     .on_event =
       [report = with.report](const std::string& uuid, const worker::job_event& event,
-                             model::job_file_report stored) {
-        report(to_update(uuid, event, wall_ms(), std::move(stored)));
+                             files::stored_results stored) {
+        auto update = to_update(uuid, event, wall_ms(), std::move(stored.files));
+        update.logs = std::move(stored.logs);
+        report(std::move(update));
       }});
 }
 

@@ -28,14 +28,13 @@ public:
       plan_sandbox;
     /// Sends an update to the executor. Must not block.
     std::function<void(engine::job_update)> report;
+    files::log_policy logs;
   };
 
   /// Each job makes at most one call at a time, so more threads than slots are of no use.
   file_part(const config::node_options& options, std::size_t thread_count, const connections& with);
 
   const std::shared_ptr<files::staging_runner>& runner() const { return runner_; }
-
-  files::parked_uploads& parked() const { return *parked_; }
 
   /// Waits for the calls that have started. @pre the runner is stopped
   void stop();

@@ -51,6 +51,7 @@ std::shared_ptr<const engine::engine_options> node::engine_options() const {
   limits->run_as = isolation_->policy();
   limits->environment = options_.environment;
   limits->runs_steps = options_.process_slots > 0;
+  limits->job_lease_ms = options_.executor_lease_ms;
   limits->cluster_name = options_.cluster_name;
   limits->kubernetes = static_cast<bool>(pods_);
   limits->kubernetes_pod_rules = pod_rules_;

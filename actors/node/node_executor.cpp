@@ -21,6 +21,7 @@
 #include "actors/node/security/credential_part.hpp"
 #include "actors/node/sources/check_jobs.hpp"
 #include "config/options/machine.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/jobs/room.hpp"
 
 #include <caf/send.hpp>
@@ -28,6 +29,16 @@
 #include <algorithm>
 
 namespace tutti::actors {
+
+namespace {
+
+/// The store keeps a log for as long as its run, which would defeat a shortened retention.
+bool stores_member_logs(const config::node_options& options) {
+  return !options.blob_store.empty()
+         && options.step_log_retention_ms >= config::node_options{}.step_log_retention_ms;
+}
+
+} // namespace
 
 void node::start_executor() {
   executor_deps work;
@@ -38,13 +49,17 @@ void node::start_executor() {
   };
   sandboxes.call_aside = std::bind_front(&credential_part::call_aside, credentials_);
   check_jobs_ = std::make_shared<check_jobs>();
+  files::log_policy logs{.is_store_failing = [this] { return blobs_->is_unusable(); }};
+  if (stores_member_logs(options_))
+    logs.destination = files::log_destination::node_and_store;
   file_part_ = std::make_shared<file_part>(
     options_, static_cast<std::size_t>(std::clamp<std::int64_t>(options_.process_slots, 4, 32)),
     file_part::connections{runner_, blobs(), input_locator_of(*this), sandboxes.plan,
                            [this](engine::job_update update) {
                              if (!check_jobs_->take_update(update))
                                caf::anon_send(executor_, wire::job_news{std::move(update)});
-                           }});
+                           },
+                           std::move(logs)});
   check_jobs_->open(file_part_->runner(), sandboxes.plan,
                     {.open_file_soft_max = options_.job_open_files});
   work.credentials = std::make_shared<credential_runner>(
@@ -92,6 +107,7 @@ void node::start_pool(executor_deps& work) {
   // A store that only fails may do so for all members, and most steps do not need it.
   work.is_healthy = [this] { return !read_only() && !blobs_->rejection(); };
   work.pool.is_healthy = [this] { return can_serve_executors(*this); };
+  work.pool.has_older_members = [this] { return cluster_->protocol() < engine::protocol_6; };
   cluster_->wire_up(pool_, work.pool);
 }
 
@@ -117,6 +133,12 @@ void node::start_pods(const executor_deps& work) {
   deps.client = std::make_shared<remote::http_client>(limits);
   deps.log_reads_max = limits.streams_max - 1;
   deps.tell = tell;
+  if (stores_member_logs(options_))
+    deps.log_store = {.directory = file_part_->runner()->staging_dir(),
+                      .max_bytes = options_.step_log_max_bytes,
+                      .blobs = blobs(),
+                      .is_failing = [this] { return blobs_->is_unusable(); },
+                      .call_aside = std::bind_front(&file_part::call_for_upload, file_part_)};
   deps.credentials = credentials_;
   deps.issue_pod_token = std::bind_front(&issue_pod_token, std::cref(*this), credentials_);
   if (work.peers)

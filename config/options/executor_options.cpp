@@ -83,9 +83,10 @@ std::vector<scoped_option<node_options>> executor_lines() {
                    "IP:PORT on which executors connect to this member, over mutual TLS. If set, a "
                    "step that no node can run waits for an executor. Empty: disabled.")},
     {scope::cluster,
-     duration<options>("executor-lease", &options::executor_lease_ms, lease_bounds,
-                       "Time after which the attempts of an unreachable executor fail. An executor "
-                       "that reaches no member stops them after half of it.")},
+     duration<options>(
+       "executor-lease", &options::executor_lease_ms, lease_bounds,
+       "Time after which the attempts of an unreachable executor, pod or member fail. Their "
+       "processes keep running for half of it. For the steps of members, it counts as 1m to 2m.")},
     {scope::node,
      boolean<options>(
        "step-relay", &options::step_relay,

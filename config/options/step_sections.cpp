@@ -24,10 +24,12 @@ lines process_lines() {
                         "start and the end are kept.")},
     {scope::minimum,
      duration("step-log-retention", &self::step_log_retention_ms, {day, 3650 * day},
-              "Retention period of the logs and results of finished attempts, in whole days.")},
+              "Retention period of the logs and results of finished attempts on a member, in whole "
+              "days. From 30d on, blob-store also keeps the logs, for as long as their runs.")},
     {scope::node, duration("orphan-grace", &self::orphan_grace_ms, {0, hour},
                            "Time that a step process keeps running while tuttid is down. After "
-                           "that, its supervisor terminates it.")},
+                           "that, its supervisor terminates it. In a cluster and on executors, "
+                           "executor-lease also applies.")},
     {scope::node,
      text("python", &self::python, 4096,
           "Interpreter of Python steps that have no environment of their own. A plain name is "

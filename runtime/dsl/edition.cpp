@@ -51,6 +51,14 @@ void merge_writes_of_keyless_table(model::signal_trigger& trigger) {
     input.whole = true;
 }
 
+/// It has output files or a pod, or a template that may add them.
+bool can_lose_output(const model::step& step) {
+  const auto has = [&](const char* name) { return step.params && step.params->contains(name); };
+  return model::step_types::runs_job(step.type)
+         && (step.sub_type || has("output_files") || has("kubernetes")
+             || (has("copy") && !model::step_types::copy::loads_table(step)));
+}
+
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
 void apply_edition_to_steps(const edition& defaults, std::vector<model::step>& steps) {
   for (auto& step : steps) {
@@ -58,6 +66,8 @@ void apply_edition_to_steps(const edition& defaults, std::vector<model::step>& s
       apply_edition_to_steps(defaults, *step.steps);
     if (defaults.checks_templates && step.sub_type && model::step_types::runs_job(step.type))
       step.strict_template = true;
+    if (defaults.requires_outputs && can_lose_output(step))
+      step.strict_outputs = true;
     if (defaults.copies_bundle && to_string(step.type) == "Python" && step.params
         && step.params->contains("bundle"))
       if (auto* python = step.params->find("python"))

@@ -21,6 +21,8 @@ struct edition {
   /// Steps with a template in Maestro's form are `strict_template`, and run their `type_version`.
   /// An unknown `type` is a missing template, not a type for workers.
   bool checks_templates = false;
+  /// Steps that can lose an output are `strict_outputs`.
+  bool requires_outputs = false;
   /// A value that is one whole reference has the type of what it refers to.
   bool keeps_reference_types = false;
   /// A trial of a project's workflow runs in the user's personal environment.
@@ -40,6 +42,7 @@ struct edition {
 inline constexpr std::array editions{edition{},
                                      edition{.copies_bundle = true,
                                              .checks_templates = true,
+                                             .requires_outputs = true,
                                              .keeps_reference_types = true,
                                              .has_personal_trials = true,
                                              .pins_runs = true,

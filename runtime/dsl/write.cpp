@@ -137,8 +137,8 @@ private:
                                    [&](const job_kind& known) { return known.kind == x.kind; });
     const auto whole = model::to_json(x);
     // This format has no keys for these fields.
-    if (kind == job_kinds.end() || x.trigger_rule || x.lifecycle || x.generated
-        || x.job_template || x.strict_template)
+    if (kind == job_kinds.end() || x.trigger_rule || x.lifecycle || x.generated || x.job_template
+        || x.strict_template || x.strict_outputs)
       return out_.item(whole);
     out_.open_item(kind->name);
     members(whole.get_object().begin()->value().get_object(), " params steps transition ");

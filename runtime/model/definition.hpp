@@ -249,6 +249,8 @@ struct step {
   /// With a template in Maestro's form: an undeclared argument or a missing template is an error,
   /// not a warning. Protocol 6.
   std::optional<bool> strict_template{};
+  /// An output that cannot be stored or read is an error, not a warning. Protocol 6.
+  std::optional<bool> strict_outputs{};
 
   bool operator==(const step&) const = default;
 
@@ -272,9 +274,9 @@ struct step {
       field(373, "depends_on_past", &self::depends_on_past),
       field(760, "trigger_rule", &self::trigger_rule), field(761, "lifecycle", &self::lifecycle),
       field(762, "requires_success", &self::requires_success), field(800, "cache", &self::cache),
-      field(850, "generated", &self::generated),
-      field(940, "job_template", &self::job_template),
+      field(850, "generated", &self::generated), field(940, "job_template", &self::job_template),
       field(941, "strict_template", &self::strict_template),
+      field(1035, "strict_outputs", &self::strict_outputs),
       field(22, "signal_dependencies", &self::signal_dependencies),
       field(23, "signal_outputs", &self::signal_outputs), field(15, "params", &self::params),
       field(21, "steps", &self::steps));

@@ -76,13 +76,19 @@ struct job_file_report {
   std::vector<std::string> warnings{};
   file_failure failure = file_failure::none;
   std::string message{}; ///< of the failure
+  /// The first of the `warnings` about an output file, and about an attachment, that was not
+  /// stored.
+  std::string lost_output{};
+  std::string lost_attachment{};
 
   bool operator==(const job_file_report&) const = default;
 
   template <class Self = job_file_report>
   static constexpr auto fields() {
     return field_list(field(1, "files", &Self::files), field(2, "warnings", &Self::warnings),
-                      field(3, "failure", &Self::failure), field(4, "message", &Self::message));
+                      field(3, "failure", &Self::failure), field(4, "message", &Self::message),
+                      field(1035, "lost_output", &Self::lost_output),
+                      field(1036, "lost_attachment", &Self::lost_attachment));
   }
 };
 

@@ -76,6 +76,13 @@ public:
     deliver_news(std::move(update));
   }
 
+  void interrupt_job() {
+    auto update = job_news(job_phase::lost);
+    update.was_terminated = true;
+    update.message = "The pod was told to stop";
+    deliver_news(std::move(update));
+  }
+
   void run_job() {
     report_pod(pod_phase::running);
     connect();
@@ -209,6 +216,31 @@ TEST_CASE("the job of a container that has terminated is given up, also by a new
   CHECK(w.given_up.size() == 1);
   w.change_leader();
   CHECK(w.given_up.size() > 1);
+}
+
+TEST_CASE("a job that a signal to its pod has stopped waits for the cause") {
+  pod_world pods;
+  pods.start_job();
+  pods.run_job();
+  CHECK(pods.launches.at(0).lease_ms == job_lease::default_ms);
+  pods.interrupt_job();
+  pods.change_leader();
+  pods.interrupt_job();
+  CHECK(pods.attempts("a") == "#1 RUNNING");
+  CHECK(pods.deleted.empty());
+  SUBCASE("which the final status has") {
+    pods.report_pod(pod_phase::gone, "Evicted: ephemeral storage");
+    CHECK(includes(boost::json::serialize(pods.step_view("a", 1)), "stop. Evicted: ephemeral"));
+  }
+  SUBCASE("for a limited time") {
+    pods.pass(30);
+    CHECK(pods.attempts("a").starts_with("#1 PLATFORM_FAILED"));
+  }
+  SUBCASE("unless the step is stopped") {
+    pods.stop();
+    CHECK(pods.run() == "STOPPED");
+  }
+  CHECK(pods.deleted.size() == 1);
 }
 
 TEST_CASE("a pod that exits with 0 does not make its step succeed") {

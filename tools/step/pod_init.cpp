@@ -44,8 +44,15 @@ std::vector<char*> null_terminated(std::vector<std::string>& strings) {
   return pointers;
 }
 
-int await_pod_executor(pid_t executor, const sigset_t& signals) {
+int pod_exit_code(int status, bool is_stopping) {
   constexpr auto signal_offset = 128;
+  if (!WIFEXITED(status))
+    return signal_offset + WTERMSIG(status);
+  // The kubelet can drop the cause of an eviction from the status of a pod that exits with 0.
+  return is_stopping && WEXITSTATUS(status) == 0 ? signal_offset + SIGTERM : WEXITSTATUS(status);
+}
+
+int await_pod_executor(pid_t executor, const sigset_t& signals) {
   // A second SIGTERM would end the executor before it has reported its job.
   for (auto is_stopping = false;;) {
     if (const auto number = ::sigwaitinfo(&signals, nullptr);
@@ -54,7 +61,7 @@ int await_pod_executor(pid_t executor, const sigset_t& signals) {
     int status = 0;
     for (pid_t ended = 0; (ended = ::waitpid(-1, &status, WNOHANG)) > 0;)
       if (ended == executor)
-        return WIFEXITED(status) ? WEXITSTATUS(status) : signal_offset + WTERMSIG(status);
+        return pod_exit_code(status, is_stopping);
   }
 }
 

@@ -47,6 +47,11 @@ constexpr std::size_t read_bytes = 64 << 10;
 constexpr auto start_report_delay = 20ms;
 constexpr auto listen_delay = 1s;
 
+/// The next attempt may start after half as long again, however long this one may take to stop.
+std::chrono::milliseconds kill_time_of(std::chrono::milliseconds lease) {
+  return lease * 7 / 5;
+}
+
 std::int64_t to_us(const timeval& time) {
   return std::int64_t{time.tv_sec} * 1'000'000 + time.tv_usec;
 }
@@ -212,8 +217,8 @@ int supervisor::wait_ms() const {
   if (!link_.connected() && !result_.terminated)
     until = std::min(until, alone_since_.value_or(clock::now())
                               + std::chrono::milliseconds{order_.limits.orphan_grace_ms});
-  if (order_.limits.lease_ms > 0 && !result_.terminated)
-    until = std::min(until, kept_alive_ + std::chrono::milliseconds{order_.limits.lease_ms});
+  if (const std::chrono::milliseconds lease{order_.limits.lease_ms}; lease > 0ms && !killing_since_)
+    until = std::min(until, kept_alive_ + (result_.terminated ? kill_time_of(lease) : lease));
   if (until == time_point::max())
     return -1;
   const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - clock::now()).count();
@@ -336,8 +341,10 @@ void supervisor::obey(const daemon_words& said) {
   if (said.alive)
     kept_alive_ = clock::now();
   external_id_.confirm(said.confirmed_seq);
-  if (const auto graceful_ms = order_.limits.graceful_stop_ms; said.terminate)
-    terminate(graceful_ms > 0 ? graceful_ms : *said.terminate, "");
+  if (said.terminate)
+    terminate(std::max(order_.limits.graceful_stop_ms,
+                       *said.terminate < 0 ? order_.grace_ms : *said.terminate),
+              "");
 }
 
 /// Returns false if the job's output can no longer be masked.
@@ -392,14 +399,14 @@ void supervisor::watch_deadlines() {
                     + " ms");
     out_of_touch_ = result_.terminated;
   }
-  if (order_.limits.lease_ms > 0 && !result_.terminated
-      && now - kept_alive_ >= std::chrono::milliseconds{order_.limits.lease_ms}) {
-    // The next attempt may start after half as long again, and must not overlap with this one.
-    const auto grace_ms = std::min(order_.grace_ms, order_.limits.lease_ms * 2 / 5);
-    terminate(grace_ms, "its node has been out of touch with the cluster for "
-                          + std::to_string(order_.limits.lease_ms) + " ms");
+  const std::chrono::milliseconds lease{order_.limits.lease_ms};
+  if (lease > 0ms && !result_.terminated && now - kept_alive_ >= lease) {
+    terminate(-1, "its node has been out of touch with the cluster for "
+                    + std::to_string(lease.count()) + " ms");
     out_of_touch_ = result_.terminated;
   }
+  if (lease > 0ms && now - kept_alive_ >= kill_time_of(lease))
+    kill_at_ = now;
   if (kill_at_ && now >= *kill_at_ && !nothing_left_)
     kill_all();
 }

@@ -2,7 +2,7 @@
 
 #include "actors/api/executors/responses.hpp"
 #include "actors/executors/blobs/blob_service.hpp"
-#include "actors/executors/pool/log_archive.hpp"
+#include "actors/executors/files/log_archive.hpp"
 #include "actors/executors/pool/pool_handle.hpp"
 
 #include <fmt/core.h>

@@ -13,6 +13,9 @@ namespace {
 
 result<log_text> read_job_log(const api_deps& deps, const engine::views::attempt_brief& attempt,
                               bool of_stderr, std::int64_t offset, std::int64_t limit) {
+  if (attempt.log_archive && attempt.log_archive->has_member_copy)
+    if (auto copy = deps.node->read_log(attempt.step_uuid, of_stderr, offset, limit))
+      return copy;
   if (attempt.executor != 0 || attempt.log_archive)
     return read_executor_log(deps, attempt, of_stderr, offset, limit);
   if (!attempt.worker_log_bytes && !attempt.pod_log)

@@ -1,7 +1,8 @@
 #include "actors/executors/agent/job_agent.hpp"
 
-#include "actors/executors/pool/log_archive.hpp"
+#include "actors/executors/files/log_archive.hpp"
 #include "actors/executors/scheduler/job_words.hpp"
+#include "runtime/base/job_lease.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/overload.hpp"
 
@@ -70,7 +71,7 @@ std::int64_t job_agent::tick() {
       report(uuid, target);
     else if (target.phase != job_phase::waiting)
       report_log_tail(uuid, target);
-  return std::min((ack_ ? ack_->lease_ms : default_lease_ms) / heartbeats_per_lease,
+  return std::min((ack_ ? ack_->lease_ms : job_lease::base_ms) / heartbeats_per_lease,
                   shutting_down_ ? shutdown_heartbeat_interval_ms : heartbeat_interval_max_ms);
 }
 
@@ -113,8 +114,8 @@ void job_agent::begin_shutdown() {
   send_heartbeat();
 }
 
-void job_agent::evict_all() {
-  evicting_ = true;
+void job_agent::evict_all(std::int64_t grace_ms) {
+  eviction_grace_ms_ = grace_ms;
   for (const auto& uuid : std::exchange(waiting_, {}))
     end_unstarted(jobs_.at(uuid), evicted_job(uuid));
   for (auto& [uuid, target] : jobs_)
@@ -122,14 +123,14 @@ void job_agent::evict_all() {
 }
 
 engine::job_update job_agent::evicted_job(const std::string& uuid) const {
-  if (!self_.pod_grant.empty())
-    return job_lost_because(uuid, fmt::format("The pod [{}] was told to stop", self_.ref.name),
-                            host_.wall_time());
-  return job_lost_because(uuid,
-                          fmt::format("The executor [{}] shut down, and the step did not finish "
-                                      "within drain-timeout",
-                                      self_.ref.name),
-                          host_.wall_time());
+  const auto& name = self_.ref.name;
+  auto update = lost_job(uuid, host_.wall_time());
+  update.was_terminated = true;
+  update.message
+    = self_.pod_grant.empty() ? fmt::format(
+        "The executor [{}] shut down, and the step did not finish within drain-timeout", name)
+                              : fmt::format("The pod [{}] was told to stop", name);
+  return update;
 }
 
 void job_agent::set_warm_usage(std::uint64_t count, std::uint64_t bytes) {
@@ -187,9 +188,7 @@ void job_agent::on_run(pool::run_request request) {
     return;
   const auto& order = request.order;
   auto& added = jobs_[uuid];
-  added = {.step = order.step,
-           .scope = engine::blob_scope_of(order.job.credentials, order.step),
-           .amounts = order.job.needs.amounts()};
+  added = {.step = order.step, .amounts = order.job.needs.amounts()};
   if (*has_run) {
     if (survivors_.erase(uuid) == 0 && runner_.is_live(uuid))
       places_.restore(uuid, runner_.allocation_of(uuid));
@@ -197,11 +196,11 @@ void job_agent::on_run(pool::run_request request) {
     if (const auto attached = runner_.attach(uuid); !attached)
       log::warning("job-not-attached", {{"why", attached.error().message}});
     runner_.keep_alive();
-    if (request.stop || evicting_)
+    if (request.stop || eviction_grace_ms_)
       stop(uuid, added);
   } else if (request.stop) {
     end_unstarted(added, unstarted_job(uuid, host_.wall_time()));
-  } else if (evicting_) {
+  } else if (eviction_grace_ms_) {
     end_unstarted(added, evicted_job(uuid));
   } else if (request.session != self_.ref.session) {
     end_unstarted(added, job_lost_because(uuid,
@@ -224,15 +223,12 @@ void job_agent::on_run(pool::run_request request) {
 }
 
 void job_agent::stop(const std::string& uuid, job& target) {
-  target.is_stopped = true;
   if (target.phase == job_phase::waiting) {
     std::erase(waiting_, uuid);
     end_unstarted(target, unstarted_job(uuid, host_.wall_time()));
   } else if (target.phase == job_phase::running) {
     // It fails if the job has ended meanwhile, whose report is then on its way.
-    (void)runner_.terminate(uuid, -1);
-  } else if (target.phase == job_phase::storing_logs) {
-    host_.abandon_logs(uuid);
+    (void)runner_.terminate(uuid, eviction_grace_ms_.value_or(-1));
   }
 }
 
@@ -264,8 +260,9 @@ void job_agent::start_waiting() {
     auto& next = jobs_.at(*at);
     const auto& needs = next.request->order.job.needs;
     const auto gpus = places_.gpus_for(*at, needs.gpus);
+    const auto lease_ms = job_lease::on_executor(next.request->order.job.lease_ms, ack_->lease_ms);
     const auto started = gpus && jobs::can_run(needs, places_.own(true))
-                           ? host_.launch(*next.request, *gpus, ack_->lease_ms / 2,
+                           ? host_.launch(*next.request, *gpus, job_lease::grace_period(lease_ms),
                                           ack_->login_required)
                            : error{ec::overloaded, {}};
     if (!started && started.error().code == ec::overloaded) {
@@ -299,7 +296,7 @@ void job_agent::on_update(engine::job_update update) {
   if (update.process)
     update.process->executor = self_.ref.name;
   // Whatever it returned, it has not done all of its work.
-  if (evicting_ && update.was_terminated) {
+  if (eviction_grace_ms_ && update.was_terminated) {
     update.phase = engine::job_update::phase_type::lost;
     update.message = evicted_job(uuid).message;
     update.files = {};
@@ -312,19 +309,15 @@ void job_agent::on_update(engine::job_update update) {
     report(uuid, target);
     return set_parked(uuid, target, latest.is_parked);
   }
-  target.phase = job_phase::storing_logs;
-  const auto size = target.forgotten ? 0 : log_size(logs_of(uuid));
-  if (size <= inline_log_max_bytes)
-    return on_logs_stored(uuid, size == 0 ? model::log_archive{} : archive_log_tail(logs_of(uuid)));
-  host_.store_logs(uuid, target.scope,
-                   latest.phase == engine::job_update::phase_type::ended && latest.exit_code == 0
-                     && latest.signal == 0 && latest.files.failure == model::file_failure::none);
-  if (target.is_stopped)
-    host_.abandon_logs(uuid);
-}
-
-void job_agent::on_logs_delayed(const std::string& step_uuid, const std::string& obstacle) {
-  release_slot(step_uuid, jobs_.at(step_uuid), obstacle);
+  target.phase = job_phase::ended;
+  // The run directory is about to be removed, also that of a job that has never started.
+  if (!latest.logs)
+    target.update->logs = archive_log_tail(logs_of(uuid));
+  places_.free(uuid);
+  report(uuid, target);
+  if (target.forgotten)
+    on_forget(uuid);
+  start_waiting();
 }
 
 /// An evicted driver counts again, even if no slot is free.
@@ -350,24 +343,9 @@ void job_agent::release_slot(const std::string& uuid, job& target, const std::st
   start_waiting();
 }
 
-void job_agent::on_logs_stored(const std::string& step_uuid, model::log_archive logs) {
-  auto& target = jobs_.at(step_uuid);
-  target.phase = job_phase::ended;
-  target.update->logs = std::move(logs);
-  places_.free(step_uuid);
-  report(step_uuid, target);
-  if (target.forgotten)
-    on_forget(step_uuid);
-  start_waiting();
-}
-
 void job_agent::report(const std::string& uuid, const job& target) {
-  pool::job_report state{.step = target.step, .step_uuid = uuid};
-  if (target.phase != job_phase::ended && !target.storage_obstacle.empty())
-    state.update = storing_job(uuid, target.update->start_time, target.storage_obstacle);
-  else if (target.phase != job_phase::storing_logs)
-    state.update = target.update;
-  host_.send({.body = std::move(state)});
+  host_.send(
+    {.body = pool::job_report{.step = target.step, .step_uuid = uuid, .update = target.update}});
 }
 
 void job_agent::report_log_tail(const std::string& uuid, job& target) {

@@ -32,15 +32,6 @@ public:
                                                  std::int64_t offset, std::int64_t limit)
     = 0;
 
-  /// Stores long logs as a blob, and then calls `job_agent::on_logs_stored`. If the store is
-  /// unavailable, it calls `job_agent::on_logs_delayed` and keeps trying.
-  virtual void store_logs(const std::string& step_uuid, const model::blob_scope& scope,
-                          bool has_succeeded)
-    = 0;
-
-  /// Makes `store_logs` settle for the end of the logs instead of waiting for the store.
-  virtual void abandon_logs(const std::string& step_uuid) = 0;
-
   /// Removes the run directory.
   virtual void erase(const std::string& step_uuid) = 0;
 
@@ -51,17 +42,12 @@ public:
 /// step has recorded the end. Used by one thread.
 class job_agent {
 public:
-  /// The heartbeats of an executor that its member has not acknowledged yet assume this lease.
-  static constexpr std::int64_t default_lease_ms = 60'000;
-
   job_agent(jobs::pool::executor_info self, agent_host& host, worker::job_runner& runner);
 
   /// A member has accepted a new connection.
   void on_connected();
   void on_frame(jobs::pool::frame frame);
   void on_update(engine::job_update update);
-  void on_logs_stored(const std::string& step_uuid, model::log_archive logs);
-  void on_logs_delayed(const std::string& step_uuid, const std::string& obstacle);
 
   /// While there is a problem, members send no jobs. Empty: there is none.
   void set_problem(std::string problem);
@@ -79,7 +65,7 @@ public:
   void begin_shutdown();
 
   /// Stops all jobs, also later ones, and reports them as lost.
-  void evict_all();
+  void evict_all(std::int64_t grace_ms);
 
   std::size_t job_count() const { return jobs_.size(); }
 
@@ -90,20 +76,17 @@ private:
   enum class job_phase : std::uint8_t {
     waiting,
     running,
-    storing_logs,
     ended,
   };
 
   struct job {
     engine::entity_id step{};
-    model::blob_scope scope{};
     model::resources amounts{};
     job_phase phase = job_phase::running;
     std::optional<jobs::pool::run_request> request{}; ///< while it waits for a slot
     std::optional<engine::job_update> update{};       ///< the latest
     std::int64_t reported_log_bytes = 0;
     bool forgotten = false;
-    bool is_stopped = false;
     bool is_parked = false; ///< a driver that runs without a slot
     /// Not empty: its process has finished, and it waits for the blob store without a slot.
     std::string storage_obstacle{};
@@ -137,7 +120,7 @@ private:
   std::optional<jobs::pool::heartbeat_ack> ack_;
   std::uint64_t starts_received_ = 0;
   bool shutting_down_ = false;
-  bool evicting_ = false;
+  std::optional<std::int64_t> eviction_grace_ms_; ///< set by `evict_all`
   bool exit_confirmed_ = false;
 };
 

@@ -10,12 +10,12 @@
 
 namespace tutti::actors {
 
-std::shared_ptr<remote_store> remote_store::for_logs() const {
+result<model::blob_ref> remote_store::store_log(const model::blob_scope& scope, int fd) {
   const auto call_for_log = [call = call_](store_call request) {
     request.is_log = true;
     return call(std::move(request));
   };
-  return std::make_shared<remote_store>(call_for_log, session_);
+  return remote_store{call_for_log, session_}.store_file(scope, fd);
 }
 
 result<std::int64_t> remote_store::size_of(const model::blob_scope& scope,

@@ -16,14 +16,12 @@ public:
   /// `session` keeps the uploads of this process apart from all others.
   remote_store(caller call, std::uint64_t session) : call_(std::move(call)), session_(session) {}
 
-  /// The same store, whose uploads count as logs.
-  std::shared_ptr<remote_store> for_logs() const;
-
   result<std::int64_t> size_of(const model::blob_scope& scope, const std::string& sha256) override;
   result<std::string> read(const model::blob_scope& scope, const std::string& sha256,
                            std::int64_t offset, std::int64_t length) override;
   status fetch(const model::blob_scope& scope, const std::string& sha256, int fd) override;
   result<model::blob_ref> store_file(const model::blob_scope& scope, int fd) override;
+  result<model::blob_ref> store_log(const model::blob_scope& scope, int fd) override;
   result<model::blob_ref> store_bytes(const model::blob_scope& scope,
                                       std::string_view bytes) override;
 

@@ -133,13 +133,23 @@ status blob_service::fetch(const model::blob_scope& scope, const std::string& sh
 // -- writing --------------------------------------------------------------------------------------
 
 result<model::blob_ref> blob_service::store_file(const model::blob_scope& scope, int fd) {
+  return store_from(scope, fd, false);
+}
+
+result<model::blob_ref> blob_service::store_log(const model::blob_scope& scope, int fd) {
+  return store_from(scope, fd, true);
+}
+
+result<model::blob_ref> blob_service::store_from(const model::blob_scope& scope, int fd,
+                                                 bool is_log) {
   struct stat facts {};
 
   if (::fstat(fd, &facts) != 0 || !S_ISREG(facts.st_mode))
     return bad_request("only a regular file can be stored as a blob");
-  return store(scope, facts.st_size, [fd](std::int64_t offset, std::int64_t length) {
+  const auto source = [fd](std::int64_t offset, std::int64_t length) {
     return read_at(fd, "the file", offset, length);
-  });
+  };
+  return store(scope, facts.st_size, source, is_log);
 }
 
 result<model::blob_ref> blob_service::store_bytes(const model::blob_scope& scope,
@@ -151,7 +161,7 @@ result<model::blob_ref> blob_service::store_bytes(const model::blob_scope& scope
 }
 
 result<model::blob_ref> blob_service::store(const model::blob_scope& scope, std::int64_t size,
-                                            const piece_reader& source) {
+                                            const piece_reader& source, bool is_log) {
   auto ok = check_blob_scope(scope);
   if (ok)
     ok = check_capacity(scope, size);
@@ -173,9 +183,10 @@ result<model::blob_ref> blob_service::store(const model::blob_scope& scope, std:
   if (!exists)
     return count_failure(exists.error());
   // The records of a deployment are stored even above the limit, so that a rollback works.
-  if (ok = *exists || scope.holds_bundles() ? unit{} : catalog_.check_quota(scope, size); !ok)
+  if (ok = *exists || is_log || scope.holds_bundles() ? unit{} : catalog_.check_quota(scope, size);
+      !ok)
     return count_failure(ok.error());
-  if (ok = *exists ? unit{} : commit(scope, staged); !ok)
+  if (ok = *exists ? unit{} : commit(scope, staged, is_log); !ok)
     return count_failure(ok.error());
   return model::blob_ref{scope.workflow_id, scope.instance_id, staged.sha256(), size};
 }

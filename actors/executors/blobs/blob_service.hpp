@@ -57,6 +57,7 @@ public:
                            std::int64_t offset, std::int64_t length) override;
   status fetch(const model::blob_scope& scope, const std::string& sha256, int fd) override;
   result<model::blob_ref> store_file(const model::blob_scope& scope, int fd) override;
+  result<model::blob_ref> store_log(const model::blob_scope& scope, int fd) override;
   result<model::blob_ref> store_bytes(const model::blob_scope& scope,
                                       std::string_view bytes) override;
 
@@ -86,7 +87,8 @@ private:
   using piece_reader = std::function<result<std::string>(std::int64_t offset, std::int64_t length)>;
 
   result<model::blob_ref> store(const model::blob_scope& scope, std::int64_t size,
-                                const piece_reader& source);
+                                const piece_reader& source, bool is_log = false);
+  result<model::blob_ref> store_from(const model::blob_scope& scope, int fd, bool is_log);
   result<upload_progress> continue_upload(const upload_piece& piece,
                                           std::unique_ptr<staged_blob>& staged);
   status check_capacity(const model::blob_scope& scope, std::int64_t size) const;

@@ -168,11 +168,13 @@ public:
   void store_attachments(int root) {
     auto listed = worker::attachment_names(root);
     if (!listed)
-      return warn(
-        fmt::format("No attachment is stored from $TUTTI_ATTACHMENTS: {}", listed.error().message));
+      return warn_of_loss(report_.lost_attachment,
+                          fmt::format("No attachment is stored from $TUTTI_ATTACHMENTS: {}",
+                                      listed.error().message));
     auto& names = *listed;
     if (names.size() > attachments_max)
-      warn(fmt::format("Only the first {} attachments are stored", attachments_max));
+      warn_of_loss(report_.lost_attachment,
+                   fmt::format("Only the first {} attachments are stored", attachments_max));
     names.resize(std::min(names.size(), attachments_max));
     for (const auto& name : names) {
       auto file = normalize_relative_path(name) ? store(root, name, attachment_kind(name))
@@ -180,7 +182,8 @@ public:
       if (file)
         report_.files.push_back(std::move(*file));
       else
-        warn(fmt::format("Cannot store the attachment {:?}: {}", name, file.error().message));
+        warn_of_loss(report_.lost_attachment, fmt::format("Cannot store the attachment {:?}: {}",
+                                                          name, file.error().message));
       if (!file && !is_permanent(file.error()))
         return;
     }
@@ -245,11 +248,18 @@ private:
       report_.warnings.push_back(std::move(message));
   }
 
+  void warn_of_loss(std::string& first, std::string message) {
+    if (first.empty())
+      first = message;
+    warn(std::move(message));
+  }
+
   /// If no step reads the outputs, `output_files` may be a param with another purpose, and what a
-  /// retry cannot fix is only a warning.
+  /// retry cannot fix is left to the verdict of the step.
   void fail(const std::string& what, const error& cause) {
     if (is_permanent(cause) && plan_.required_outputs.empty())
-      return warn(fmt::format("Cannot store {}: {}", what, cause.message));
+      return warn_of_loss(report_.lost_output,
+                          fmt::format("Cannot store {}: {}", what, cause.message));
     set_failure(what, cause);
   }
 

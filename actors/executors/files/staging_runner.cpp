@@ -2,9 +2,13 @@
 
 #include "actors/executors/files/data_drivers.hpp"
 #include "actors/executors/files/file_collection.hpp"
+#include "actors/executors/files/log_archive.hpp"
 #include "actors/executors/process/run_folder.hpp"
 #include "actors/executors/process/step_files.hpp"
 #include "actors/executors/process/tree_removal.hpp"
+#include "runtime/base/log.hpp"
+
+#include <unistd.h>
 
 namespace tutti::files {
 
@@ -13,6 +17,7 @@ namespace {
 constexpr std::size_t cached_bundles_max = 1024;
 constexpr std::size_t cached_environments_max = 64;
 constexpr std::size_t step_caches_max = 256;
+constexpr auto log_scratch_name = "/log-archive";
 
 bool has_succeeded(const worker::job_result& how) {
   return how.how == worker::job_result::outcome::exited && how.exit_code == 0
@@ -107,6 +112,7 @@ status staging_runner::terminate(const std::string& step_uuid, std::int64_t grac
     jobs_.erase(found);
     deps_.on_event(step_uuid,
                    worker::job_ended{{.how = worker::job_result::outcome::refused_to_start,
+                                      .terminated = true,
                                       .message = "it was stopped before it started"}},
                    {});
   }
@@ -207,7 +213,11 @@ void staging_runner::on_job_ended(const std::string& uuid, const worker::job_end
   const auto folder = deps_.runs_dir + "/" + uuid;
   const auto has_outputs = !one->plan.outputs.empty()
                            || (one->plan.may_leave_blobs && has_pending_blobs(folder));
-  if (!has_run || (!(succeeded && has_outputs) && !has_attachments(folder)))
+  one->has_files = has_run && ((succeeded && has_outputs) || has_attachments(folder));
+  one->has_long_logs = stores_logs(*one)
+                       && actors::log_size(actors::logs_of_job(*deps_.runner, uuid))
+                            > actors::inline_log_max_bytes;
+  if (!one->has_files && (!one->has_long_logs || deps_.logs.is_store_failing()))
     return report_end(*one, ended, {});
   // A quick job has not reported its start, and its step would seem to wait for a slot.
   deps_.on_event(uuid, worker::job_started{.time = how.start_time}, {});
@@ -239,22 +249,55 @@ void staging_runner::store_results(const job_ptr& one, const worker::job_ended& 
                                    std::chrono::milliseconds transfer_timeout) {
   auto transfer = transfer_for(one);
   transfer.timeout = transfer_timeout;
-  auto stored = collect_files(deps_.runs_dir + "/" + one->uuid, one->plan,
-                              has_succeeded(ended.result), transfer);
-  if (!stored.outage.empty()) {
-    const auto retry = [this, one, ended, deadline] { store_results(one, ended, deadline, {}); };
-    const std::scoped_lock guard{mutex_};
-    if (!one->canceled && !stopping_ && deps_.parked->park(one->uuid, deadline, retry)) {
-      if (!std::exchange(one->was_parked, true))
-        report_obstacle(*one, ended.result.start_time, stored.outage);
+  const auto folder = deps_.runs_dir + "/" + one->uuid;
+  auto collected = one->has_files
+                     ? collect_files(folder, one->plan, has_succeeded(ended.result), transfer)
+                     : collected_files{};
+  if (!collected.outage.empty() && park(one, ended, deadline, collected.outage))
+    return;
+  stored_results stored{.files = std::move(collected.report)};
+  if (one->has_long_logs && collected.outage.empty() && !deps_.logs.is_store_failing()) {
+    auto logs = actors::store_log_archive(actors::logs_of_job(*deps_.runner, one->uuid),
+                                          folder + log_scratch_name, one->plan.scope, transfer);
+    const auto may_wait = deps_.logs.destination == log_destination::store
+                          && !ended.result.terminated;
+    if (logs)
+      stored.logs = std::move(*logs);
+    else if (may_wait && is_outage(logs.error())
+             && park(one, ended, deadline, logs.error().message))
       return;
-    }
+    else
+      log::warning("step-log-truncated", {{"job", one->uuid}, {"why", logs.error().message}});
+    ::unlink((folder + log_scratch_name).c_str());
   }
-  report_end(*one, ended, std::move(stored.report));
+  report_end(*one, ended, std::move(stored));
 }
 
-void staging_runner::report_end(job& one, const worker::job_ended& ended,
-                                model::job_file_report report) {
+bool staging_runner::park(const job_ptr& one, const worker::job_ended& ended,
+                          clock::time_point deadline, const std::string& outage) {
+  const auto retry = [this, one, ended, deadline] { store_results(one, ended, deadline, {}); };
+  const std::scoped_lock guard{mutex_};
+  if (one->canceled || stopping_ || !deps_.parked->park(one->uuid, deadline, retry))
+    return false;
+  if (!std::exchange(one->was_parked, true))
+    report_obstacle(*one, ended.result.start_time, outage);
+  return true;
+}
+
+/// The check of a trigger source has no instance that could own its logs.
+bool staging_runner::stores_logs(const job& one) const {
+  return deps_.logs.destination != log_destination::node && !one.plan.scope.holds_bundles();
+}
+
+void staging_runner::report_end(job& one, const worker::job_ended& ended, stored_results stored) {
+  if (stores_logs(one) && !stored.logs) {
+    stored.logs = actors::archive_log_tail(actors::logs_of_job(*deps_.runner, one.uuid));
+    if (one.has_long_logs)
+      stored.files.warnings.emplace_back(
+        "The blob store did not take the log, so only its end is kept with the run");
+  }
+  if (stored.logs && one.has_long_logs)
+    stored.logs->has_member_copy = deps_.logs.destination == log_destination::node_and_store;
   if (one.has_own_bundle)
     deps_.call_aside([this, key = one.plan.bundle_key] { bundles_.update_size(key); });
   if (std::exchange(one.step_cache, nullptr))
@@ -262,7 +305,7 @@ void staging_runner::report_end(job& one, const worker::job_ended& ended,
   const std::scoped_lock guard{mutex_};
   jobs_.erase(one.uuid);
   if (!stopping_)
-    deps_.on_event(one.uuid, ended, std::move(report));
+    deps_.on_event(one.uuid, ended, std::move(stored));
 }
 
 } // namespace tutti::files

@@ -6,6 +6,7 @@
 #include "actors/executors/files/parked_uploads.hpp"
 #include "actors/executors/files/staging_request.hpp"
 #include "actors/executors/process/process_runner.hpp"
+#include "runtime/model/jobs/executor_job.hpp"
 
 #include <atomic>
 #include <chrono>
@@ -15,6 +16,25 @@
 #include <mutex>
 
 namespace tutti::files {
+
+/// Where the logs of finished jobs are kept.
+enum class log_destination : std::uint8_t {
+  node,
+  /// No job waits for the store, because the node keeps a copy.
+  node_and_store,
+  store,
+};
+
+struct log_policy {
+  log_destination destination = log_destination::node;
+  /// If so, logs are not sent to it. Must not block.
+  std::function<bool()> is_store_failing = [] { return false; };
+};
+
+struct stored_results {
+  model::job_file_report files{};
+  std::optional<model::log_archive> logs{};
+};
 
 struct staging_deps {
   std::shared_ptr<worker::process_runner> runner{};
@@ -35,17 +55,18 @@ struct staging_deps {
   std::function<void(std::chrono::milliseconds, std::function<void()>)> call_later{};
   std::shared_ptr<parked_uploads> parked{};
   std::int64_t storage_timeout_ms = 0;
+  log_policy logs{};
   /// None of these may block.
   std::function<void(const std::string& uuid)> on_preparing{};
   std::function<void(const std::string& uuid, std::int64_t start_time, const std::string& obstacle)>
     on_storing{};
-  std::function<void(const std::string& uuid, const worker::job_event&, model::job_file_report)>
-    on_event{};
+  std::function<void(const std::string& uuid, const worker::job_event&, stored_results)> on_event{};
 };
 
 /// A runner that provides the bundle, the environment and the input files of a job before it
-/// starts, and stores its files before its end is reported. To the executor, the job is running
-/// during both. Neither is durable: after a restart, the step's repeated request starts them again.
+/// starts, and stores its files and logs before its end is reported. To the executor, the job is
+/// running during both. Neither is durable: after a restart, the step's repeated request starts
+/// them again.
 class staging_runner final : public worker::job_runner {
 public:
   explicit staging_runner(staging_deps deps);
@@ -78,6 +99,10 @@ public:
   /// Cancels all transfers, and reports nothing more. Call it before the threads are joined.
   void stop();
 
+  /// On the file system of the run folders, into which its directories are moved. Each start of the
+  /// node removes it.
+  std::string staging_dir() const { return deps_.runs_dir + "/.staging"; }
+
 private:
   using clock = std::chrono::steady_clock;
 
@@ -98,6 +123,8 @@ private:
     cache_pin environment{};
     cache_pin step_cache{}; ///< `$XDG_CACHE_HOME`
     std::string work_dir{};
+    bool has_files = false;            ///< to store; set at its end
+    bool has_long_logs = false;        ///< likewise
     phase state = phase::running;      ///< mutex
     bool canceled = false;             ///< mutex
     bool awaits_environment = false;   ///< mutex
@@ -120,7 +147,11 @@ private:
   void report_slow_upload(const std::string& uuid, std::int64_t start_time);
   /// @pre the mutex is held
   void report_obstacle(job& one, std::int64_t start_time, const std::string& obstacle) const;
-  void report_end(job& one, const worker::job_ended& ended, model::job_file_report report);
+  void report_end(job& one, const worker::job_ended& ended, stored_results stored);
+  bool stores_logs(const job& one) const;
+  /// Returns false if the results cannot wait for the store any longer.
+  bool park(const job_ptr& one, const worker::job_ended& ended, clock::time_point deadline,
+            const std::string& outage);
 
   // staging_steps.cpp
   void stage_bundle(const job_ptr& one);
@@ -132,9 +163,6 @@ private:
   void start(const job_ptr& one);
   status launch_staged(job& one);
   void fail(const job_ptr& one, const error& cause);
-
-  /// On the file system of the run folders, into which its directories are moved.
-  std::string staging_dir() const { return deps_.runs_dir + "/.staging"; }
 
   staging_deps deps_;
   std::string boot_id_;

@@ -317,8 +317,9 @@ void staging_runner::fail(const job_ptr& one, const error& cause) {
   deps_.on_event(one->uuid,
                  worker::job_ended{{.how = worker::job_result::outcome::refused_to_start,
                                     .message = cause.message}},
-                 {.failure = is_permanent(cause) ? file_failure::invalid_files : retryable,
-                  .message = cause.message});
+                 {.files = {.failure = is_permanent(cause) ? file_failure::invalid_files
+                                                           : retryable,
+                            .message = cause.message}});
 }
 
 } // namespace tutti::files

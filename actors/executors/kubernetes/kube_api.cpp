@@ -19,7 +19,7 @@ constexpr std::int64_t watch_s = 240;
 constexpr std::int64_t pods_per_page = 200;
 constexpr std::size_t page_bytes_max = std::size_t{64} << 20U;
 constexpr std::size_t pod_bytes_max = std::size_t{4} << 20U;
-constexpr std::int64_t log_lines_max = 10'000;
+constexpr std::int64_t pod_log_timeout_ms = 300'000;
 
 const json::value* member(const json::value* x, const char* name) {
   const auto* object = x ? x->if_object() : nullptr;
@@ -148,8 +148,10 @@ pod_seen::phase_type phase_of_pod(const json::value* metadata, const json::value
                                   bool is_executor) {
   using kind = pod_seen::phase_type;
   auto phase = text_in(status, "phase");
-  // A sidecar keeps the pod running after its executor has exited.
-  if (const auto* ended = container_state(status, "terminated"); ended && is_executor)
+  // A sidecar keeps the pod running after its executor has exited. Without one, the final phase
+  // follows, together with the cause of an eviction.
+  const auto ends_early = is_executor && items_in(status, "containerStatuses").size() > 1;
+  if (const auto* ended = container_state(status, "terminated"); ended && ends_early)
     phase = number_in(ended, "exitCode", 0) == 0 ? "Succeeded" : "Failed";
   else if (phase == "Succeeded" && had_memory_kill(ended))
     phase = "Failed";
@@ -415,9 +417,17 @@ http_request secret_request(const kube_place& at, const std::string& method,
 }
 
 http_request read_log_request(const kube_place& at, const std::string& name) {
-  return request_to(at, "GET",
-                    pods_url(at) + "/" + name + "/log?container=" + engine::pod_container
-                      + "&tailLines=" + std::to_string(log_lines_max));
+  auto out = request_to(at, "GET",
+                        pods_url(at) + "/" + name + "/log?container=" + engine::pod_container);
+  out.timeout_ms = pod_log_timeout_ms;
+  return out;
+}
+
+http_request follow_log_request(const kube_place& at, const std::string& name) {
+  auto out = read_log_request(at, name);
+  out.url += "&follow=true";
+  out.timeout_ms = 0;
+  return out;
 }
 
 } // namespace tutti::remote

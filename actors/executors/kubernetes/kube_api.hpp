@@ -131,7 +131,9 @@ http_request watch_pods_request(const kube_place& at, const std::string& version
 /// Without a name, to all Secrets. The body of a `PATCH` is a merge patch.
 http_request secret_request(const kube_place& at, const std::string& method,
                             const std::string& name, std::string body = {});
-/// The end of the output; as a stream.
+/// The newest file of the log, as a stream.
 http_request read_log_request(const kube_place& at, const std::string& name);
+/// The same, and all that follows until the container exits.
+http_request follow_log_request(const kube_place& at, const std::string& name);
 
 } // namespace tutti::remote

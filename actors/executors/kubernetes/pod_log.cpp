@@ -20,6 +20,8 @@ std::string_view whole(std::string_view text) {
 } // namespace
 
 void pod_log::take(std::string_view bytes) {
+  if (spool_)
+    spool_->append(bytes);
   end_ += bytes;
   // Seldom, so that short pieces do not move all of it each time.
   if (end_.size() > 2 * bytes_max)

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/executors/kubernetes/pod_log_spool.hpp"
 #include "actors/executors/process/output_scanner.hpp"
 #include "runtime/base/error.hpp"
 #include "runtime/base/masker.hpp"
@@ -12,7 +13,20 @@ namespace tutti::remote {
 /// Reads the output of a pod while it streams by, and keeps its end and its output data.
 class pod_log {
 public:
-  explicit pod_log(masker secrets = {}) : secrets_(std::move(secrets)) {}
+  static constexpr std::int64_t output_chars_max = 750'000;
+
+  /// `spool` gets the whole masked log, and may be null.
+  explicit pod_log(masker secrets = {}, std::shared_ptr<pod_log_spool> spool = {})
+    : secrets_(std::move(secrets)),
+      spool_(std::move(spool)) {}
+
+  const std::shared_ptr<pod_log_spool>& spool() const { return spool_; }
+
+  /// Uses the outputs from an earlier part of the log, unless this part has its own.
+  void inherit_outputs(const worker::output_scanner& earlier) {
+    if (!scanner_.has_outputs())
+      scanner_ = earlier;
+  }
 
   void feed(std::string_view bytes) {
     scanner_.feed(bytes);
@@ -33,10 +47,9 @@ private:
   void take(std::string_view bytes);
 
   masker secrets_;
+  std::shared_ptr<pod_log_spool> spool_;
   std::string end_;
   worker::output_scanner scanner_{output_chars_max};
-
-  static constexpr std::int64_t output_chars_max = 750'000;
 };
 
 } // namespace tutti::remote

@@ -74,6 +74,7 @@ void pods::on_order(const wire::work& by, const engine::run_pod& order) {
     return;
   }
   x.name = order.name;
+  x.scope = engine::blob_scope_of(order.credentials, by.step);
   if (!order.grant.empty()) {
     x.is_executor = true;
     x.grant = order.grant;
@@ -179,6 +180,7 @@ void pods::tell_reading(const std::string& uuid, awaited_pod& x, const std::stri
 
 void pods::end(awaited_pod& x, engine::pod_update news) {
   x.manifest = {};
+  link_.cancel(x.log_stream);
   x.end = std::move(news);
   if (x.is_discarded)
     return forget_later(x.end->step_uuid);

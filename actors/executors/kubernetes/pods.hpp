@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/executors/kubernetes/pod_log_spool.hpp"
 #include "actors/executors/kubernetes/pod_watch.hpp"
 #include "actors/shard/messages/shard_messages.hpp"
 #include "runtime/engine/job/credentials.hpp"
@@ -31,6 +32,8 @@ struct pods_deps {
   std::chrono::milliseconds stop_margin{300'000};
   /// Logs that are read at a time. Fewer than the client has streams, so that the watch finds one.
   std::size_t log_reads_max = http_limits{}.streams_max - 1;
+  /// Without it, only the last lines of a log are kept.
+  std::optional<pod_log_store> log_store{};
   /// Null: pods get neither secrets nor a token.
   std::shared_ptr<engine::credential_source> credentials{};
   /// Gets the token of an executor pod for `run_pod::grant`, and calls `done` on another thread.

@@ -68,6 +68,9 @@ struct awaited_pod {
   bool reading = false; ///< it has ended, and its log comes
   int tries = 0;
   int log_refusals = 0;
+  model::blob_scope scope{};           ///< of its stored log
+  http_client::call_id log_stream = 0; ///< while its log is followed
+  std::shared_ptr<const worker::output_scanner> early_outputs;
   std::string refusal; ///< of the order, until it is known whether the pod is there all the same
   rejection refusal_kind = rejection::other;
   std::string_view refusal_reason{}; ///< a `failure_reason`, if one is known
@@ -192,7 +195,10 @@ private:
   /// An outage that has cost the outputs fails the attempt. Where logs are forbidden or removed at
   /// once, each further attempt would end the same way, so the step only warns.
   void end_without_log(awaited_pod& x, const pod_seen& now, const result<http_response>& answer);
-  void end_with_log(awaited_pod& x, const pod_seen& now, const pod_log& text);
+  void end_with_log(awaited_pod& x, const pod_seen& now, pod_log& text);
+  void end_after_storing(awaited_pod& pod, const pod_seen& now, engine::pod_update update,
+                         std::shared_ptr<pod_log_spool> spool);
+  void follow_log(const std::string& uuid, int tries);
 
   // -- pods that run an executor ------------------------------------------------------------------
 

@@ -1,4 +1,6 @@
 #include "actors/executors/kubernetes/pods_actor.hpp"
+#include "runtime/base/failure_reasons.hpp"
+#include "runtime/base/log.hpp"
 #include "runtime/engine/job/reported_outcome.hpp"
 #include "runtime/params/masked.hpp"
 
@@ -7,6 +9,8 @@ namespace tutti::remote::pod_actor {
 void pods::read_log(const std::string& uuid, awaited_pod& x, const pod_seen& now) {
   x.reading = true;
   x.tries = 0;
+  // The end of that stream arrives before the end of any later one.
+  link_.cancel(x.log_stream);
   tell_reading(uuid, x, "its log is being read");
   log_queue_.push_back(now);
   read_next_logs();
@@ -25,7 +29,9 @@ void pods::read_next_logs() {
 
 void pods::request_log(const pod_seen& now, masker masks) {
   ++log_reads_;
-  auto text = std::make_shared<pod_log>(std::move(masks));
+  auto text = std::make_shared<pod_log>(std::move(masks), deps_.log_store
+                                                            ? pod_log_spool::open(*deps_.log_store)
+                                                            : nullptr);
   auto ended
     = as_message<result<http_response>>([this, now, text](const result<http_response>& answer) {
         --log_reads_;
@@ -65,8 +71,10 @@ void pods::on_log_failed(awaited_pod& x, const pod_seen& now, const result<http_
 engine::pod_update pods::end_of(const pod_seen& now) const {
   if (now.phase == pod_seen::phase_type::succeeded)
     return news_of(now.step_uuid, phase::succeeded);
-  return news_of(now.step_uuid, phase::failed,
-                 now.message.empty() ? "" : "The pod failed: " + now.message);
+  auto update = news_of(now.step_uuid, phase::failed,
+                        now.message.empty() ? "" : "The pod failed: " + now.message);
+  update.out_of_memory = now.out_of_memory;
+  return update;
 }
 
 void pods::end_without_log(awaited_pod& x, const pod_seen& now,
@@ -81,7 +89,9 @@ void pods::end_without_log(awaited_pod& x, const pod_seen& now,
   end(x, std::move(news));
 }
 
-void pods::end_with_log(awaited_pod& x, const pod_seen& now, const pod_log& text) {
+void pods::end_with_log(awaited_pod& x, const pod_seen& now, pod_log& text) {
+  if (x.early_outputs)
+    text.inherit_outputs(*x.early_outputs);
   auto news = end_of(now);
   news.last_lines = text.last_lines();
   masked_places masked;
@@ -92,11 +102,33 @@ void pods::end_with_log(awaited_pod& x, const pod_seen& now, const pod_log& text
   else if (news.phase == phase::succeeded) {
     // A job whose outputs cannot be read has failed its contract.
     news.phase = phase::failed;
+    news.reason = failure_reason::invalid_outputs;
     news.message = "Its output data cannot be used: " + outputs.error().message;
     if (!news.masked_outputs.empty())
       news.message += "; " + params::describe_masked(news.masked_outputs.back());
   }
+  if (text.spool() && text.spool()->size() > std::ssize(news.last_lines))
+    return end_after_storing(x, now, std::move(news), text.spool());
   end(x, std::move(news));
+}
+
+/// Kubernetes keeps the log too, so the attempt does not wait for a store that fails.
+void pods::end_after_storing(awaited_pod& pod, const pod_seen& now, engine::pod_update update,
+                             std::shared_ptr<pod_log_spool> spool) {
+  ++log_reads_;
+  auto done = as_message<result<model::log_archive>>(
+    [this, now, update = std::move(update)](const result<model::log_archive>& logs) mutable {
+      --log_reads_;
+      if (logs)
+        update.logs = *logs;
+      else
+        log::warning("step-log-truncated", {{"job", now.step_uuid}, {"why", logs.error().message}});
+      if (auto* reader = reader_of(now))
+        end(*reader, std::move(update));
+      read_next_logs();
+    });
+  deps_.log_store->call_aside([spool = std::move(spool), scope = pod.scope,
+                               done = std::move(done)] { done(spool->store(scope)); });
 }
 
 } // namespace tutti::remote::pod_actor

@@ -23,6 +23,7 @@ void drop_job_content(engine::launch_job& job) {
   reference.step_uuid = std::move(job.step_uuid);
   reference.needs = std::move(job.needs);
   reference.credentials = std::move(job.credentials);
+  reference.lease_ms = job.lease_ms;
   reference.find_only = true;
   job = std::move(reference);
 }
@@ -196,11 +197,13 @@ void executor_pool::report_lost(assignment& job, std::string why) {
 void executor_pool::review(assignment& job) {
   const auto found = routes_.find(job.executor.id);
   const auto* known = found == routes_.end() ? nullptr : &found->second;
-  const auto silent_since_ms = std::max(known ? known->heard_ms : job.since_ms,
-                                        listening_since_ms_);
-  if (now_ms_ - silent_since_ms > deps_.lease_ms)
+  if (known)
+    job.since_ms = known->heard_ms;
+  // An executor of release 0.4.0 uses the granted lease, even if the job has a shorter one.
+  const auto lease_ms = std::max(job.order->job.lease_ms, deps_.lease_ms);
+  if (now_ms_ - std::max(job.since_ms, listening_since_ms_) > lease_ms)
     return report_lost(job, fmt::format("The executor [{}] was unreachable for {} s",
-                                        job.executor.name, deps_.lease_ms / 1000));
+                                        job.executor.name, lease_ms / 1000));
   if (!known || !known->connected)
     return;
   if (job.sent_through != std::pair{known->info.node, known->info.link}) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/base/job_lease.hpp"
 #include "runtime/engine/job/credentials.hpp"
 #include "runtime/jobs/pool/slot_allocator.hpp"
 
@@ -22,7 +23,8 @@ struct pool_deps {
   /// Whether the node listens for executors, so that jobs wait for one.
   bool expects_executors = false;
   /// The jobs of an executor that is silent for this long are lost.
-  std::int64_t lease_ms = 60'000;
+  std::int64_t lease_ms = job_lease::default_ms;
+  std::function<bool()> has_older_members = [] { return false; };
   /// To a member; 0 = to all others. Null on a single node, as is the next.
   std::function<void(jobs::node_no, std::string_view payload)> send{};
   /// The member that leads the step; 0 if that is this one, or is not known.

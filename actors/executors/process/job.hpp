@@ -145,6 +145,7 @@ struct job_result {
   std::string excerpt{}; ///< see `error_excerpt`
   /// The bytes of both logs that the disk rejected.
   std::int64_t log_unwritten_bytes = 0;
+  bool out_of_memory = false;
 
   bool operator==(const job_result&) const = default;
 };

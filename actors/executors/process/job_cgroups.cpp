@@ -66,6 +66,7 @@ void mark_as_killed(job_result& ended) {
   ended.how = job_result::outcome::signalled;
   ended.exit_code = 0;
   ended.signal = SIGKILL;
+  ended.out_of_memory = true;
 }
 
 std::string own_memory_events_file(const std::string& root) {
@@ -153,9 +154,11 @@ void job_cgroups::explain(job_result& ended) const {
     if (limit.controller == "memory" && has_memory_kill())
       explain_memory(limit, group, ended);
     if (limit.controller == "pids" && (ended.exit_code != 0 || ended.signal != 0)
-        && cgroup_counter(group + "pids.events", "max ") > 0)
+        && cgroup_counter(group + "pids.events", "max ") > 0) {
+      ended.excerpt.clear();
       ended.message = "out of processes: limit " + std::to_string(limit.value)
                       + ", threads included" + (ended.message.empty() ? "" : "; ") + ended.message;
+    }
   }
 }
 

@@ -27,6 +27,8 @@ public:
   /// Both tokens were seen, and what is between them exceeds the bound.
   bool too_large() const { return too_large_; }
 
+  bool has_outputs() const { return ended_; }
+
 private:
   void take(std::string_view bytes);
   void start();

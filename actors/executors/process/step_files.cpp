@@ -337,6 +337,8 @@ std::string encode(const job_report& report) {
     object["reason"] = report.result.reason;
   if (!report.result.excerpt.empty())
     object["excerpt"] = report.result.excerpt;
+  if (report.result.out_of_memory)
+    object["out_of_memory"] = true;
   if (!report.result.failure_log.empty())
     object["failure_log"] = report.result.failure_log;
   for (const auto& field : result_fields)
@@ -378,6 +380,7 @@ result<job_report> decode_report(std::string_view text) {
   report.result.message = text_of(*object, "message");
   report.result.reason = text_of(*object, "reason");
   report.result.excerpt = text_of(*object, "excerpt");
+  report.result.out_of_memory = object->contains("out_of_memory");
   report.result.failure_log = text_of(*object, "failure_log");
   for (const auto& field : result_fields)
     report.result.*field.member = int_of(*object, field.name, 0);

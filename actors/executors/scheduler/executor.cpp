@@ -398,7 +398,7 @@ status executor::launch_here(const launch_order& what) {
     return error{ec::overloaded, "too few GPUs are free"};
   auto limits = deps_.limits;
   if (deps_.peers)
-    limits.lease_ms = deps_.lease_ms / 2;
+    limits.lease_ms = job_lease::grace_period(job_lease::on_member(what.job.lease_ms));
   deps_.runner->set_draining(deps_.peers && deps_.peers->is_draining_here());
   auto spec = staged_spec_of(what, limits, deps_.grace_ms);
   spec.allocated.gpus = *gpus;

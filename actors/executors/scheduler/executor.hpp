@@ -1,10 +1,10 @@
 #pragma once
 
 #include "actors/executors/pool/executor_pool.hpp"
-#include "actors/executors/scheduler/executor_slots.hpp"
-#include "actors/shard/messages/job_lease.hpp"
-#include "actors/shard/messages/shard_messages.hpp"
 #include "actors/executors/process/job_runner.hpp"
+#include "actors/executors/scheduler/executor_slots.hpp"
+#include "actors/shard/messages/shard_messages.hpp"
+#include "runtime/base/job_lease.hpp"
 #include "runtime/jobs/room.hpp"
 #include "runtime/jobs/search.hpp"
 
@@ -103,10 +103,6 @@ struct executor_deps {
   /// Null on a node alone; outlives the executor.
   job_peers* peers = nullptr;
   std::function<engine::steady_time()> steady_now = [] { return engine::steady_time{}; };
-  /// Where a node hears of no majority for half of this time, or stands still, the supervisors end
-  /// its jobs. A job of a node that a majority has not heard of for all of it is lost: its step
-  /// goes on with another attempt.
-  std::int64_t lease_ms = wire::job_lease_ms;
   pool_deps pool{};
   /// Broken on purpose: starts what it is told, whoever may have it. Never set outside tests.
   bool skip_fence = false;

@@ -65,7 +65,7 @@ bool executor::decline_offer(const std::string& uuid) {
 }
 
 bool executor::is_fresh(const job_offer& x) const {
-  return clock().now() - x.asked < std::chrono::milliseconds{deps_.lease_ms / 4};
+  return clock().now() - x.asked < std::chrono::milliseconds{job_lease::base_ms / 4};
 }
 
 void executor::on_confirmed_offer(const wire::job_answer& x) {

@@ -17,6 +17,10 @@ constexpr auto look_pause = std::chrono::milliseconds{1'000};
 /// Looks between two words to supervisors that this node is in touch.
 constexpr int looks_per_word = 5;
 
+std::int64_t lease_of(const search& sought) {
+  return job_lease::on_member(sought.order().job.lease_ms);
+}
+
 } // namespace
 
 bool executor::in_touch() const {
@@ -24,7 +28,7 @@ bool executor::in_touch() const {
     return true;
   auto members = deps_.peers->other_members();
   auto heard = std::count_if(members.begin(), members.end(),
-                             [&](auto& x) { return x.unheard_ms < deps_.lease_ms / 2; });
+                             [&](auto& x) { return x.unheard_ms < job_lease::base_ms / 2; });
   const auto twice = 2 * (static_cast<std::size_t>(heard) + 1);
   return twice > members.size() + 1 || (twice == members.size() + 1 && deps_.peers->casts_vote());
 }
@@ -40,7 +44,7 @@ bool executor::may_be_given_up() const {
   if (!has_rivals())
     return false;
   // After a standstill the links may be back before this actor runs, but its look is overdue.
-  const auto overdue = look_pause + std::chrono::milliseconds{deps_.lease_ms / 2};
+  const auto overdue = look_pause + std::chrono::milliseconds{job_lease::base_ms / 2};
   return (looking_ && clock().now() - look_planned_ > overdue) || !in_touch();
 }
 
@@ -68,7 +72,7 @@ void executor::seek(launch_order what) {
   auto& state = searches_.insert_or_assign(uuid, search{std::move(what)}).first->second;
   state.started_ms = deps_.steady_now().ms;
   state.seek(numbers_.next());
-  ask(state, state.look(members_in_full(), deps_.lease_ms, state.number()));
+  ask(state, state.look(members_in_full(), lease_of(state), state.number()));
   settle(uuid);
   look_later();
 }
@@ -88,7 +92,7 @@ void executor::settle(const std::string& uuid) {
   if (i == searches_.end())
     return;
   auto& state = i->second;
-  state.rule_out_absent(deps_.peers->other_members(), deps_.steady_now(), deps_.lease_ms);
+  state.rule_out_absent(deps_.peers->other_members(), deps_.steady_now(), job_lease::base_ms);
   if (state.question != 0 || !is_settled(state))
     return;
   state.question = numbers_.next();
@@ -282,7 +286,7 @@ void executor::on_look_around() {
   std::erase_if(searches_,
                 [&](auto& x) { return !x.second.is_offered() && is_superseded(x.second.order()); });
   for (auto& [uuid, state] : searches_) {
-    ask(state, state.look(members, deps_.lease_ms, numbers_.next()));
+    ask(state, state.look(members, lease_of(state), numbers_.next()));
     if (!state.is_offered() && state.holder() == 0)
       sought.push_back(uuid);
     // What a majority said before a standstill is void.

@@ -1,6 +1,7 @@
 #include "actors/node/executors/executor_process.hpp"
 
 #include "actors/executors/agent/delivered_credentials.hpp"
+#include "actors/executors/files/log_archive.hpp"
 #include "actors/executors/process/isolation/node_isolation.hpp"
 #include "actors/executors/process/job_cgroups.hpp"
 #include "actors/executors/scheduler/credential_runner.hpp"
@@ -24,12 +25,14 @@ namespace tutti::actors {
 
 namespace {
 
-constexpr std::int64_t executor_stop_grace_ms = 10'000;
+constexpr std::chrono::milliseconds executor_stop_grace{10'000};
+/// A step can choose the grace period of its pod, which must not make it unstoppable.
+constexpr std::chrono::milliseconds requested_stop_grace_max = std::chrono::minutes{10};
 /// A member that acknowledges no heartbeat for this long is left for another.
 constexpr std::int64_t first_ack_timeout_ms = 10'000;
 constexpr std::int64_t left_run_retention_ms = 86'400'000;
-/// After the drain: the grace of the stopped steps, and the time to report them.
-constexpr std::chrono::milliseconds eviction_timeout{executor_stop_grace_ms + 5000};
+/// The time to report the steps that a drain has stopped.
+constexpr std::chrono::seconds eviction_timeout{5};
 /// Kubernetes kills a pod at the end of its own grace period.
 constexpr std::chrono::minutes pod_eviction_timeout{10};
 constexpr std::chrono::milliseconds health_check_interval{500};
@@ -95,44 +98,24 @@ status executor_process::open_runners() {
     .call_aside = [this](std::function<void()> call) { files_->call_aside(std::move(call)); }};
   files_ = std::make_unique<file_part>(
     options_, static_cast<std::size_t>(std::clamp<std::int64_t>(options_.process_slots, 2, 32)),
-    file_part::connections{runner_, store_, std::bind_front(&remote_store::locate_inputs, store_),
-                           sandboxes.plan, std::bind_front(&executor_process::post_update, this)});
+    file_part::connections{runner_,
+                           store_,
+                           std::bind_front(&remote_store::locate_inputs, store_),
+                           sandboxes.plan,
+                           std::bind_front(&executor_process::post_update, this),
+                           {.destination = files::log_destination::store}});
   launcher_ = std::make_shared<credential_runner>(
     files_->runner(), credentials_, std::move(sandboxes),
     [this](const std::string& uuid, const worker::job_event& event) {
       credentials_->remove(uuid);
       post_update(to_update(uuid, event, executor_wall_ms()));
     });
-  open_log_uploads();
   open_relay();
   agent_.emplace(describe(), static_cast<agent_host&>(*this), *launcher_);
   // A pod has one job, whatever its health.
   if (!pod_)
     link_.hub().post([this] { watch_health(); });
   return unit{};
-}
-
-void executor_process::open_log_uploads() {
-  log_uploads_.emplace(log_uploads::dependencies{
-    .runs_directory = directory_.path / "runs",
-    .blobs = store_->for_logs(),
-    .parked = &files_->parked(),
-    .storage_timeout_ms = options_.result_storage_timeout_ms,
-    .logs_of =
-      [this](const std::string& job) {
-        return log_reader{std::bind_front(&executor_process::read_log, this, job)};
-      },
-    .call_aside = std::bind_front(&file_part::call_for_upload, files_.get()),
-    .call_later = std::bind_front(&file_part::call_later, files_.get()),
-    .on_delayed =
-      [this](const std::string& job, const std::string& obstacle) {
-        log::warning("step-results-waiting", {{"job", job}, {"why", obstacle}});
-        link_.hub().post([this, job, obstacle] { agent_->on_logs_delayed(job, obstacle); });
-      },
-    .on_stored =
-      [this](const std::string& job, const model::log_archive& logs) {
-        link_.hub().post([this, job, logs] { agent_->on_logs_stored(job, logs); });
-      }});
 }
 
 /// Without the relay, steps call their member directly.
@@ -152,8 +135,6 @@ void executor_process::open_relay() {
 }
 
 executor_process::~executor_process() {
-  if (log_uploads_)
-    log_uploads_->stop();
   if (files_)
     files_->runner()->stop();
   link_.stop();
@@ -274,8 +255,13 @@ void executor_process::on_drain_timeout() {
                             "within half of executor-lease; to stop them, set drain-stops-steps"}});
   if (!stops_steps)
     return finish(unit{});
-  agent_->evict_all();
-  link_.hub().after(pod_ ? pod_eviction_timeout : eviction_timeout, [this] { finish(unit{}); });
+  agent_->evict_all(stop_grace().count());
+  link_.hub().after(stop_grace() + (pod_ ? pod_eviction_timeout : eviction_timeout),
+                    [this] { finish(unit{}); });
+}
+
+std::chrono::milliseconds executor_process::stop_grace() const {
+  return pod_ ? std::max(pod_->stop_grace, executor_stop_grace) : executor_stop_grace;
 }
 
 void executor_process::watch_pod_contact() {
@@ -370,7 +356,8 @@ status executor_process::launch(const jobs::pool::run_request& request, const gp
                           "this executor's option sandbox=off"}});
   auto limits = job_limits_of(options_);
   limits.lease_ms = lease_ms;
-  auto spec = staged_spec_of(request.order, limits, executor_stop_grace_ms);
+  auto spec = staged_spec_of(request.order, limits,
+                             std::min(stop_grace(), requested_stop_grace_max).count());
   // The agent has looked among the finished attempts already.
   spec.repeated = false;
   spec.allocated.gpus = gpus;
@@ -387,19 +374,7 @@ status executor_process::launch(const jobs::pool::run_request& request, const gp
 result<jobs::pool::log_piece> executor_process::read_log(const std::string& step_uuid,
                                                          bool of_stderr, std::int64_t offset,
                                                          std::int64_t limit) {
-  auto chunk
-    = TUTTI_TRY(runner_->read_log(step_uuid, of_stderr ? "stderr" : "stdout", offset, limit));
-  return jobs::pool::log_piece{std::move(chunk.data), chunk.offset, chunk.skipped, chunk.size,
-                               std::move(chunk.time_marks)};
-}
-
-void executor_process::store_logs(const std::string& step_uuid, const model::blob_scope& scope,
-                                  bool has_succeeded) {
-  log_uploads_->store(step_uuid, scope, has_succeeded);
-}
-
-void executor_process::abandon_logs(const std::string& step_uuid) {
-  log_uploads_->abandon(step_uuid);
+  return logs_of_job(*runner_, step_uuid)(of_stderr, offset, limit);
 }
 
 void executor_process::erase(const std::string& step_uuid) {

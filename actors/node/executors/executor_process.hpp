@@ -6,7 +6,6 @@
 #include "actors/executors/process/run_cleaner.hpp"
 #include "actors/node/executors/api_relay.hpp"
 #include "actors/node/executors/executor_directory.hpp"
-#include "actors/node/executors/log_uploads.hpp"
 #include "actors/node/executors/pod_context.hpp"
 #include "config/options/node_options.hpp"
 
@@ -56,7 +55,7 @@ private:
   void post_update(engine::job_update update);
   void tick(std::uint64_t series);
   void finish(status outcome);
-  void open_log_uploads();
+  std::chrono::milliseconds stop_grace() const;
   void open_relay();
   void on_api_reply(std::string_view payload);
   void on_disconnected();
@@ -74,9 +73,6 @@ private:
                 std::int64_t lease_ms, bool login_required) override;
   result<jobs::pool::log_piece> read_log(const std::string& step_uuid, bool of_stderr,
                                          std::int64_t offset, std::int64_t limit) override;
-  void store_logs(const std::string& step_uuid, const model::blob_scope& scope,
-                  bool has_succeeded) override;
-  void abandon_logs(const std::string& step_uuid) override;
   void erase(const std::string& step_uuid) override;
   void save_draining(bool draining) override;
 
@@ -92,7 +88,6 @@ private:
   std::shared_ptr<worker::process_runner> runner_;
   std::unique_ptr<worker::run_cleaner> cleaner_;
   std::unique_ptr<file_part> files_;
-  std::optional<log_uploads> log_uploads_;
   std::shared_ptr<delivered_credentials> credentials_;
   std::shared_ptr<credential_runner> launcher_;
   std::optional<job_agent> agent_;

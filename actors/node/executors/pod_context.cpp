@@ -8,7 +8,9 @@
 #include <pwd.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
+#include <charconv>
 #include <optional>
 
 namespace tutti::actors {
@@ -34,6 +36,13 @@ bool image_has_own_account() {
          && found != nullptr;
 }
 
+std::chrono::seconds job_share_of_grace(std::string_view pod_seconds) {
+  constexpr std::int32_t report_seconds = 5;
+  std::int32_t seconds = 0;
+  std::from_chars(pod_seconds.data(), pod_seconds.data() + pod_seconds.size(), seconds);
+  return std::chrono::seconds{std::max(seconds, report_seconds) - report_seconds};
+}
+
 } // namespace
 
 result<pod_context> pod_context::open() {
@@ -55,6 +64,8 @@ result<pod_context> pod_context::open() {
                                   && ::access(value.c_str(), value == "/" ? W_OK : X_OK) != 0;
     if (name == pod_layout::token_variable)
       token_text = std::move(value);
+    else if (name == pod_layout::grace_variable)
+      context.stop_grace = job_share_of_grace(value);
     else if (!is_unusable_home)
       context.variables.emplace_back(std::move(name), std::move(value));
   }

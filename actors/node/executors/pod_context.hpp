@@ -22,6 +22,8 @@ struct pod_context {
   engine::pod_grant grant{};
   /// Of the image, the manifest and the cluster's admission webhooks.
   variable_list variables{};
+  /// The part of the pod's grace period that its job gets. 0 if the pod has the default.
+  std::chrono::milliseconds stop_grace{};
 
   /// Also restricts host lookups to the C library that was copied into the pod.
   static result<pod_context> open();

@@ -36,6 +36,9 @@ public:
   /// Copies a regular file from its start. The blob is durable when the call returns.
   virtual result<model::blob_ref> store_file(const model::blob_scope& scope, int fd) = 0;
 
+  /// As `store_file`, but also above the storage limit of the project.
+  virtual result<model::blob_ref> store_log(const model::blob_scope& scope, int fd) = 0;
+
   virtual result<model::blob_ref>
   store_bytes(const model::blob_scope& scope, std::string_view bytes) = 0;
 };

@@ -67,6 +67,16 @@ void add_writable_tmp(boost::json::object& spec) {
   spec.at("volumes").as_array().emplace_back(std::move(volume));
 }
 
+void add_grace_period(boost::json::object& spec) {
+  const auto [entry, is_default] = spec.emplace("terminationGracePeriodSeconds",
+                                                executor_pod_grace_s);
+  auto* variables = spec.at("containers").at(0).as_object()["env"].if_array();
+  if (!is_default && entry->value().is_int64() && variables != nullptr)
+    variables->emplace_back(
+      boost::json::object{{"name", pod_layout::grace_variable},
+                          {"value", std::to_string(entry->value().get_int64()).c_str()}});
+}
+
 } // namespace
 
 std::string executor_pod_name(std::string_view step_id, std::string_view job_uuid) {
@@ -109,7 +119,7 @@ void add_executor_to_pod(boost::json::object& pod, const pod_rules& rules) {
 
 void complete_executor_pod(boost::json::object& pod) {
   auto& spec = pod.at("spec").as_object();
-  spec.emplace("terminationGracePeriodSeconds", executor_pod_grace_s);
+  add_grace_period(spec);
   add_writable_tmp(spec);
   const auto& container = spec.at("containers").at(0);
   auto& init = spec.at("initContainers").at(0);

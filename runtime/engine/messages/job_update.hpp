@@ -58,7 +58,7 @@ struct job_update {
   /// Both with `placed`. The count is that of the `launch_job` that the proposal responds to.
   std::optional<model::executor_ref> executor{};
   std::int64_t dispatch_count = 0;
-  /// With the end of a job on an executor.
+  /// With an end, unless the logs stay only on the job's member.
   std::optional<model::log_archive> logs{};
   /// With `started`: the process has finished, and the blob store does not take its results yet.
   /// `message` says why.
@@ -69,6 +69,8 @@ struct job_update {
   std::int64_t stderr_bytes = 0;
   /// With `started`: it is a driver that needs no slot. Older nodes can ignore that.
   bool is_parked = false;
+  /// The kernel has killed one of its processes. For older members, `signal` is then SIGKILL.
+  bool out_of_memory = false;
 
   template <class self = job_update>
   static constexpr auto fields() {
@@ -85,9 +87,10 @@ struct job_update {
       field(120, "masked_outputs", &self::masked_outputs), field(250, "executor", &self::executor),
       field(251, "dispatch_count", &self::dispatch_count), field(252, "logs", &self::logs),
       field(180, "reason", &self::reason), field(590, "is_storing", &self::is_storing),
-      field(770, "stdout_bytes", &self::stdout_bytes),
-      field(1050, "excerpt", &self::excerpt), field(771, "stderr_bytes", &self::stderr_bytes),
+      field(770, "stdout_bytes", &self::stdout_bytes), field(1050, "excerpt", &self::excerpt),
+      field(771, "stderr_bytes", &self::stderr_bytes),
       field(591, "was_terminated", &self::was_terminated),
+      field(1035, "out_of_memory", &self::out_of_memory),
       field(875, "is_parked", &self::is_parked));
   }
 };

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/access/right.hpp"
+#include "runtime/base/job_lease.hpp"
 #include "runtime/base/limits.hpp"
 #include "runtime/base/value_members.hpp"
 #include "runtime/engine/messages/credentials.hpp"
@@ -91,6 +92,7 @@ struct launch_job {
   std::int64_t dispatch_count = 0;
   bool awaits_placement = false;
   job_share share{};
+  std::int64_t lease_ms = 0; ///< as in `step_state`
 
   template <class self = launch_job>
   static constexpr auto fields() {
@@ -102,8 +104,9 @@ struct launch_job {
       model::field(8, "working_dir", &self::working_dir), model::field(9, "again", &self::again),
       model::field(230, "python", &self::python),
       model::field(150, "graceful_stop_ms", &self::graceful_stop_ms),
-      model::field(10, "needs", &self::needs), model::field(11, "isolation", &self::isolation),
-      model::field(210, "files", &self::files), model::field(400, "share", &self::share),
+      model::field(1035, "lease_ms", &self::lease_ms), model::field(10, "needs", &self::needs),
+      model::field(11, "isolation", &self::isolation), model::field(210, "files", &self::files),
+      model::field(400, "share", &self::share),
       model::field(40, "credentials", &self::credentials));
   }
 };
@@ -477,6 +480,7 @@ struct engine_options : workflow_limits {
   std::string environment = "test";
   /// False if this node has no process slots.
   bool runs_steps = true;
+  std::int64_t job_lease_ms = job_lease::default_ms;
   std::string cluster_name = "tutti"; ///< the namespace of OpenLineage jobs
   /// Whether pods can be ordered; without, notebooks run as local processes.
   bool kubernetes = false;

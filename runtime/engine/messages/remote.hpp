@@ -2,6 +2,7 @@
 
 #include "runtime/engine/messages/address.hpp"
 #include "runtime/engine/messages/traits.hpp"
+#include "runtime/model/jobs/executor_job.hpp"
 #include "runtime/model/requests.hpp"
 #include "runtime/params/masked_output.hpp"
 
@@ -79,30 +80,30 @@ struct pod_update {
   std::string last_lines;   ///< of its output; when it has ended
   std::string outputs_json; ///< what it reported on its output; may be empty
   bool has_ended = false;   ///< with `waiting` or `deleted`: it has finished, but its log is unread
-  std::string warning;      ///< with its end, for the timeline; may be empty
+  std::string warning;      ///< with its end; with `succeeded`, why its outputs are lost
   /// With `refused`, a retry would be rejected too. With `deleted`, the pod may still be running.
   bool no_retry = false;
   params::masked_outputs masked_outputs{};
   /// A `failure_reason`, where the phase does not imply one. Empty from nodes of older versions.
   std::string reason{};
+  bool out_of_memory = false;
+  std::optional<model::log_archive> logs{}; ///< with its end, if more than `last_lines` is stored
   // Of executor pods only.
   bool is_scheduled = false;
   bool has_exited = false; ///< its kubelet has confirmed that the step's container has terminated
-  bool out_of_memory = false;
 
   template <class self = pod_update>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "step_uuid", &self::step_uuid), field(2, "phase", &self::phase),
-                      field(3, "time", &self::time), field(4, "message", &self::message),
-                      field(5, "last_lines", &self::last_lines),
-                      field(6, "outputs_json", &self::outputs_json),
-                      field(7, "has_ended", &self::has_ended), field(8, "warning", &self::warning),
-                      field(145, "no_retry", &self::no_retry), field(180, "reason", &self::reason),
-                      field(120, "masked_outputs", &self::masked_outputs),
-                      field(680, "is_scheduled", &self::is_scheduled),
-                      field(681, "has_exited", &self::has_exited),
-                      field(682, "out_of_memory", &self::out_of_memory));
+    return field_list(
+      field(1, "step_uuid", &self::step_uuid), field(2, "phase", &self::phase),
+      field(3, "time", &self::time), field(4, "message", &self::message),
+      field(5, "last_lines", &self::last_lines), field(6, "outputs_json", &self::outputs_json),
+      field(7, "has_ended", &self::has_ended), field(8, "warning", &self::warning),
+      field(145, "no_retry", &self::no_retry), field(180, "reason", &self::reason),
+      field(120, "masked_outputs", &self::masked_outputs),
+      field(680, "is_scheduled", &self::is_scheduled), field(681, "has_exited", &self::has_exited),
+      field(682, "out_of_memory", &self::out_of_memory), field(1035, "logs", &self::logs));
   }
 };
 

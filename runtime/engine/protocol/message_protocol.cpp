@@ -60,6 +60,7 @@ std::uint64_t protocol_of_steps(const std::vector<model::step>& steps) {
                          step.params && has_typed_reference(*step.params) ? protocol_6 : 1,
                          has_project_subject(step) || waits_for_offset(step) ? protocol_6 : 1,
                          step.job_template || step.strict_template ? protocol_6 : 1,
+                         step.strict_outputs ? protocol_6 : 1,
                          step.steps ? protocol_of_steps(*step.steps) : 1});
   return protocol;
 }

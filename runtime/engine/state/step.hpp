@@ -262,6 +262,9 @@ struct pod_state {
   /// What it has printed for the params of the step, until they have it.
   std::string outputs_json;
   params::masked_outputs masked_outputs{}; ///< among those
+  bool out_of_memory = false;
+  bool has_failed_container = false; ///< and `last_lines` may say why
+  std::string lost_output{};         ///< why what it has printed is not known
 
   bool operator==(const pod_state&) const = default;
 
@@ -273,6 +276,9 @@ struct pod_state {
                       field(5, "succeeded", &self::succeeded), field(6, "script", &self::script),
                       field(7, "message", &self::message),
                       field(8, "outputs_json", &self::outputs_json),
+                      field(1035, "out_of_memory", &self::out_of_memory),
+                      field(1036, "lost_output", &self::lost_output),
+                      field(1037, "has_failed_container", &self::has_failed_container),
                       field(120, "masked_outputs", &self::masked_outputs));
   }
 };
@@ -294,6 +300,9 @@ struct executor_pod_state {
   stage_type stage = stage_type::requested;
   std::string message{}; ///< why it waits, or why it was terminated
   bool out_of_memory = false;
+  /// Not empty: the report of a job that a signal to the pod has stopped. The attempt waits for the
+  /// pod's final status, which has the cause.
+  std::string interruption{};
 
   bool operator==(const executor_pod_state&) const = default;
 
@@ -302,7 +311,8 @@ struct executor_pod_state {
     using model::field;
     return field_list(field(1, "job_uuid", &Self::job_uuid), field(2, "name", &Self::name),
                       field(3, "stage", &Self::stage), field(4, "message", &Self::message),
-                      field(5, "out_of_memory", &Self::out_of_memory));
+                      field(5, "out_of_memory", &Self::out_of_memory),
+                      field(1035, "interruption", &Self::interruption));
   }
 };
 
@@ -402,9 +412,10 @@ struct step_state {
   std::optional<model::executor_ref> executor{};
   /// Rises when the job is ordered again, which voids the proposals for earlier orders.
   std::int64_t dispatch_count = 0;
+  std::int64_t job_lease_ms = 0; ///< see job_lease.hpp; 0 before protocol 6
   /// Its job may start nowhere until a proposal is committed, so no leader has to search for it.
   bool awaits_placement = false;
-  std::optional<model::log_archive> logs{}; ///< of a job that has ended on an executor
+  std::optional<model::log_archive> logs{}; ///< of a finished job, unless only its member has them
   std::optional<terminate_run> ending;
   std::optional<foreach_state> loop;
   /// The failure mode does not count any more (instance-level KILL).
@@ -491,6 +502,7 @@ struct step_state {
       field(14, "external", &self::external), field(15, "ending", &self::ending),
       field(115, "dispatched_at", &self::dispatched_at), field(16, "loop", &self::loop),
       field(250, "executor", &self::executor), field(251, "dispatch_count", &self::dispatch_count),
+      field(1035, "job_lease_ms", &self::job_lease_ms),
       field(252, "awaits_placement", &self::awaits_placement), field(253, "logs", &self::logs),
       field(17, "ignore_failure_mode", &self::ignore_failure_mode),
       field(18, "child", &self::child), field(19, "repeat", &self::repeat),

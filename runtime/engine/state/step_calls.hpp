@@ -61,7 +61,7 @@ struct call_log {
   std::string uuid{};
   log_sizes start{};
   log_sizes size{};
-  std::optional<model::log_archive> archive{}; ///< from an executor
+  std::optional<model::log_archive> archive{};
   std::optional<std::string> pod_lines{};
 
   template <class Self = call_log>

@@ -26,6 +26,7 @@ process_fields process_fields_of(step_state& state) {
           .executor = state.executor,
           .pod = state.executor_pod,
           .dispatch_count = state.dispatch_count,
+          .lease_ms = state.job_lease_ms,
           .awaits_placement = state.awaits_placement,
           .awaits_environment = state.awaits_environment,
           .usage = state.process,
@@ -46,7 +47,7 @@ auto with_executor(executor_kind kind, step_attempt attempt, step_state& state, 
     case executor_kind::process:
       return call(process_executor{attempt, process_fields_of(state), state.external_id});
     case executor_kind::pod:
-      return call(pod_executor{attempt, state.pod, state.external_id});
+      return call(pod_executor{attempt, state.pod, state.logs, state.external_id});
     case executor_kind::http:
       return call(http_executor{attempt, state.http, state.external_id});
     case executor_kind::worker:
@@ -187,11 +188,11 @@ void step_executors::on(const pod_update& update) {
   if (state_.executor_pod)
     process_executor{attempt_, process_fields_of(state_), state_.external_id}.on(update);
   else
-    pod_executor{attempt_, state_.pod, state_.external_id}.on(update);
+    pod_executor{attempt_, state_.pod, state_.logs, state_.external_id}.on(update);
 }
 
 void step_executors::on(const output_data_told& uploads) {
-  pod_executor{attempt_, state_.pod, state_.external_id}.on(uploads);
+  pod_executor{attempt_, state_.pod, state_.logs, state_.external_id}.on(uploads);
 }
 
 void step_executors::on(const http_answered& response) {

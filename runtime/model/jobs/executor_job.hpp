@@ -30,13 +30,16 @@ struct log_archive {
   std::string bytes{};
   blob_ref blob{};
   std::int64_t index_position = 0;
+  /// The member that ran the job has the logs too, and all of them if `bytes` is only their end.
+  bool has_member_copy = false;
 
   bool operator==(const log_archive&) const = default;
 
   template <class Self = log_archive>
   static constexpr auto fields() {
     return field_list(field(1, "bytes", &Self::bytes), field(2, "blob", &Self::blob),
-                      field(3, "index_position", &Self::index_position));
+                      field(3, "index_position", &Self::index_position),
+                      field(1035, "has_member_copy", &Self::has_member_copy));
   }
 };
 

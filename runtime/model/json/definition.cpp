@@ -112,7 +112,8 @@ constexpr std::string_view start_condition_members[] = {
 constexpr std::string_view template_call_members[] = {"job_template", "runs_on", "hook_for"};
 
 bool has_member(step_kind kind, std::string_view name) {
-  return contains(members_of(kind), name) || (kind == step_kind::step && name == "strict_template")
+  return contains(members_of(kind), name)
+         || (kind == step_kind::step && (name == "strict_template" || name == "strict_outputs"))
          || (kind == step_kind::while_ && contains(template_call_members, name))
          || (kind != step_kind::template_
              && (name == "generated" || contains(start_condition_members, name)));

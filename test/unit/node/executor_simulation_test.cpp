@@ -19,7 +19,7 @@ namespace {
 using phase = engine::job_update::phase_type;
 using jobs::pool::decode_frame;
 
-constexpr std::int64_t simulated_lease_ms = 60'000;
+constexpr std::int64_t simulated_lease_ms = job_lease::default_ms;
 constexpr std::uint64_t slots = 2;
 constexpr std::int64_t cpu_millis = 2000;
 const gpu_numbers machine_gpus{3, 7};
@@ -47,6 +47,7 @@ struct world {
   std::vector<std::unique_ptr<machine>> machines{};
   std::uint64_t last_number = 0;
   std::size_t ended = 0;
+  bool has_only_long_jobs = false;
 
   std::size_t below(std::size_t bound) { return random() % bound; }
 
@@ -78,10 +79,11 @@ struct member final : actors::pool_scheduler {
 
   member(world& owner, std::size_t position) : all(owner), index(position) { start(); }
 
-  void start() {
+  void start(std::int64_t lease_ms = simulated_lease_ms) {
     queue.clear();
     pool.emplace(actors::pool_deps{.node = index + 1,
                                    .expects_executors = true,
+                                   .lease_ms = lease_ms,
                                    .send = std::bind_front(&member::send, this),
                                    .remote_leader =
                                      [this](const engine::entity_id& step) {
@@ -246,12 +248,13 @@ struct machine final : actors::agent_host, worker::job_runner {
     step.allocated = {.cpu_millis = step.needs.cpu_millis, .gpus = gpus};
     check_resources();
     report(uuid, phase::started);
-    all.after(all.below(20) == 0 ? 100'000 : 500 + all.below(5000), [this, uuid, &step] {
-      const auto result = all.now <= step.alive_until_ms ? phase::ended : phase::lost;
-      step.alive_until_ms = 0;
-      directories[uuid] = result;
-      report(uuid, result);
-    });
+    all.after(all.has_only_long_jobs || all.below(20) == 0 ? 100'000 : 500 + all.below(5000),
+              [this, uuid, &step] {
+                const auto result = all.now <= step.alive_until_ms ? phase::ended : phase::lost;
+                step.alive_until_ms = 0;
+                directories[uuid] = result;
+                report(uuid, result);
+              });
     return unit{};
   }
 
@@ -259,10 +262,6 @@ struct machine final : actors::agent_host, worker::job_runner {
                                          std::int64_t) override {
     return jobs::pool::log_piece{};
   }
-
-  void store_logs(const std::string&, const model::blob_scope&, bool) override {}
-
-  void abandon_logs(const std::string&) override {}
 
   void erase(const std::string& uuid) override { directories.erase(uuid); }
 
@@ -304,6 +303,7 @@ void world::dispatch(const std::string& uuid) {
   order.step.step_id = order.job.step_uuid = uuid;
   order.queue_time = now;
   order.job.needs = step.needs;
+  order.job.lease_ms = simulated_lease_ms;
   order.job.executor = step.executor;
   order.job.dispatch_count = ++step.dispatch_count;
   auto& leader = *members[step.leader];
@@ -401,6 +401,37 @@ TEST_CASE("jobs on executors run at most once and finish, while frames and nodes
 
 TEST_CASE("the same holds for 15 members and 300 executors") {
   CHECK(simulate(1, 15, 300) > 0);
+}
+
+TEST_CASE("a running job keeps its lease across a restart of its only member") {
+  world all{.random = std::mt19937_64{1}, .has_only_long_jobs = true};
+  auto& server = *all.members.emplace_back(std::make_unique<member>(all, 0));
+  auto& executor = *all.machines.emplace_back(std::make_unique<machine>(all, 1));
+  const auto& step = all.steps["a"];
+  all.dispatch("a");
+  all.run_until(9000);
+  executor.disconnect();
+  SUBCASE("it survives 40 seconds") {
+    all.run_until(all.now + 40'000);
+    server.start();
+    all.dispatch("a");
+    executor.connect();
+    all.run_until(2 * simulated_lease_ms);
+    CHECK((step.end == phase::ended));
+  }
+  SUBCASE("a shorter lease does not give it up while it runs") {
+    executor.had_fault = true;
+    server.start(5000);
+    all.dispatch("a");
+    all.run_until(2 * simulated_lease_ms);
+    CHECK((step.end == phase::lost));
+  }
+}
+
+TEST_CASE("no process outlives the lease that a leader of protocol 5 waits for") {
+  CHECK(job_lease::on_member(0) == 60'000);
+  CHECK(job_lease::on_executor(0, job_lease::granted(job_lease::default_ms, true)) == 60'000);
+  CHECK(job_lease::on_executor(0, job_lease::granted(300'000, true)) == 300'000);
 }
 
 TEST_CASE("all members follow an executor that has moved, before its old connection times out") {

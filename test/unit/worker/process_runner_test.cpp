@@ -853,6 +853,15 @@ TEST_CASE_FIXTURE(runner_fixture, "a job that its daemon does not keep alive is 
   CHECK_FALSE(alive(static_cast<pid_t>(started->pid)));
 }
 
+TEST_CASE_FIXTURE(runner_fixture, "a long time to stop ends with the lease") {
+  auto spec = script("u", "trap '' TERM; exec sleep 1000");
+  spec.limits.lease_ms = 500;
+  launch(spec);
+  REQUIRE(events.wait<job_started>("u").has_value());
+  (void)runner->terminate("u", 3'600'000);
+  CHECK(ended("u").terminated);
+}
+
 TEST_CASE_FIXTURE(runner_fixture, "a job that is kept alive outlives its lease") {
   int attempt = 0;
   tutti::test::repeat_until_conclusive([&] {

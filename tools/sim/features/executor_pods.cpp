@@ -192,13 +192,19 @@ private:
     pod.lease_end = server().now() + unreachable_pod_lease_ms;
   }
 
-  void disrupt(simulated_pod& pod) {
+  void disrupt(const std::string& uuid, simulated_pod& pod) {
     const auto kind = dice(3);
     if (kind == 0) {
       count("vanished pods");
       pod.phase = pod_phase::vanished;
       pod.lease_end = server().now() + unreachable_pod_lease_ms;
       return;
+    }
+    // The executor reports the signal before the kubelet reports the eviction.
+    if (kind == 2 && pod.is_job_running && !pod.result && dice(2) == 0) {
+      end_job(uuid, job_phase::lost);
+      pod.result->was_terminated = true;
+      pod.result->message = "The pod was told to stop";
     }
     lose_executor(pod);
     if (kind == 1 && pod.phase == pod_phase::running) {
@@ -213,7 +219,7 @@ private:
   void advance(const std::string& uuid, simulated_pod& pod) {
     const auto is_alive = pod.phase <= pod_phase::running;
     if (is_alive && dice(pod.is_job_running ? 8 : 40) == 0)
-      disrupt(pod);
+      disrupt(uuid, pod);
     else if (pod.phase == pod_phase::pending)
       pod.phase = pod_phase::pulling;
     else if (pod.phase == pod_phase::pulling && !pod.lacks_image)

@@ -1,4 +1,3 @@
-#include "runtime/engine/step/executors/file_reasons.hpp"
 #include "runtime/engine/step/executors/process.hpp"
 
 // What an attempt records about its files and its environment.
@@ -25,26 +24,12 @@ void process_executor::on_job_storing(const job_update& update) {
   attempt_.mark_changed();
 }
 
-void process_executor::record_files(const model::job_file_report& report) {
+void process_executor::record_files(const model::job_file_report& report,
+                                    const attempt_verdict& verdict) {
   process_.files = report.files;
   for (const auto& warning : report.warnings)
-    attempt_.note(model::log_level::warn, warning);
-}
-
-void process_executor::fail_for_files(const model::job_file_report& report) {
-  switch (report.failure) {
-    case model::file_failure::invalid_files:
-      return attempt_.fail_at_once(report.message, failure_reason::invalid_files);
-    case model::file_failure::missing_output:
-      return attempt_.fail(model::step_status::user_failed, report.message,
-                           failure_reason::missing_output_file);
-    case model::file_failure::environment_build:
-      return attempt_.fail(model::step_status::user_failed, report.message,
-                           failure_reason::environment_build_failed);
-    default:
-      return attempt_.fail(model::step_status::platform_failed, report.message,
-                           failure_reason::file_transfer_failed);
-  }
+    if (warning != verdict.warning && warning != verdict.message)
+      attempt_.note(model::log_level::warn, warning);
 }
 
 } // namespace tutti::engine

@@ -2,10 +2,13 @@
 
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/base/masker.hpp"
+#include "runtime/base/warning_reasons.hpp"
 #include "runtime/engine/state/warnings.hpp"
 #include "runtime/engine/step/cache.hpp"
 #include "runtime/engine/step/executors/job_outputs.hpp"
 #include "runtime/params/masked.hpp"
+
+#include <algorithm>
 
 namespace tutti::engine {
 
@@ -27,7 +30,28 @@ status check_reported_outcome(const step_state& state, const reported_outcome& r
   return unit{};
 }
 
+bool has_lost_output(const step_state& state) {
+  return std::ranges::any_of(state.warnings.listed, [](const run_warning& warning) {
+    return warning.reason == warning_reason::output_lost;
+  });
+}
+
 } // namespace
+
+void apply_verdict(step_attempt attempt, const attempt_verdict& verdict) {
+  using kind = attempt_verdict::kind_type;
+  switch (verdict.kind) {
+    case kind::user_failure:
+      return fail_by_job(attempt, verdict.message, verdict.failure);
+    case kind::platform_failure:
+      return attempt.fail(model::step_status::platform_failed, verdict.message, verdict.failure);
+    case kind::non_retryable:
+      return attempt.fail_at_once(verdict.message, verdict.failure);
+    case kind::succeeded:
+      if (!verdict.warning.empty())
+        attempt.warn(warning_reason::output_lost, verdict.warning);
+  }
+}
 
 job_conclusion conclude_job(step_attempt attempt, const std::string& outputs_json,
                             const params::masked_outputs& masked) {
@@ -52,7 +76,8 @@ job_conclusion conclude_job(step_attempt attempt, const std::string& outputs_jso
                           .reason = std::move(reported->reason),
                           .steps = std::move(reported->skip_downstream)});
   // The stored outputs have the warnings, so that a hit raises them again.
-  if ((!reported || reported->kind == outcome_kind::succeeded) && !fatal_warning(attempt.memory()))
+  if ((!reported || reported->kind == outcome_kind::succeeded) && !fatal_warning(attempt.memory())
+      && !has_lost_output(attempt.memory().state))
     attempt.cache().store(outputs_json, !masked.empty());
   attempt.succeed();
   return {.is_accepted = true};

@@ -1,13 +1,17 @@
 #pragma once
 
 #include "runtime/engine/job/reported_outcome.hpp"
+#include "runtime/engine/job/verdict.hpp"
 #include "runtime/engine/step/step_attempt.hpp"
 
 #include <optional>
 #include <string>
 
-/// How an attempt continues after a job that has not failed, the same for all executors.
+/// How an attempt continues after its job, the same for all executors.
 namespace tutti::engine {
+
+/// Fails the attempt, or raises the warning of a success.
+void apply_verdict(step_attempt attempt, const attempt_verdict& verdict);
 
 struct job_conclusion {
   bool is_accepted = false; ///< otherwise what the job reported has failed the attempt

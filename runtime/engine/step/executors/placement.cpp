@@ -1,4 +1,5 @@
 #include "runtime/engine/job/pod_grant.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/step/executors/process.hpp"
 
 // Executors come and go, so a new leader cannot ask all of them for a job as it asks the members.
@@ -9,6 +10,7 @@ namespace tutti::engine {
 void process_executor::reset_placement() {
   process_.dispatched_at = ctx_.steady_now;
   process_.executor.reset();
+  process_.lease_ms = all_speak(protocol_6, ctx_) ? ctx_.options->job_lease_ms : 0;
   process_.awaits_placement = !process_.pod && !ctx_.options->runs_steps;
 }
 
@@ -22,6 +24,7 @@ void process_executor::dispatch(launch_job job) {
   }
   job.dispatched_at = process_.dispatched_at;
   job.executor = process_.executor;
+  job.lease_ms = process_.lease_ms;
   job.dispatch_count = process_.dispatch_count;
   job.awaits_placement = process_.awaits_placement;
   attempt_.emit(std::move(job));

@@ -9,7 +9,6 @@
 #include "runtime/engine/job/notebook.hpp"
 #include "runtime/engine/job/pod.hpp"
 #include "runtime/engine/output_data/address.hpp"
-#include "runtime/engine/step/executors/file_reasons.hpp"
 #include "runtime/engine/step/executors/job_outcome.hpp"
 #include "runtime/engine/step/executors/job_outputs.hpp"
 #include "runtime/engine/step/status.hpp"
@@ -42,6 +41,29 @@ status check_pod_upload(const model::output_data& upload, bool is_rescheduled) {
       && upload.params->size() > (upload.params->contains("tutti_external_id") ? 1U : 0U))
     return bad_request("A rescheduled call cannot upload outputs; pass them on in state");
   return unit{};
+}
+
+/// Kubernetes gives the exit code only as a part of the message.
+job_update report_of_finished_pod(const pod_state& pod) {
+  job_update report;
+  report.phase = job_update::phase_type::ended;
+  report.exit_code = pod.succeeded ? 0 : 1;
+  report.out_of_memory = pod.out_of_memory;
+  report.message = pod.message;
+  report.files.lost_output = pod.lost_output;
+  if (pod.has_failed_container)
+    report.excerpt = error_excerpt({}, pod.last_lines);
+  return report;
+}
+
+job_update report_of_lost_pod(const pod_update& update) {
+  job_update report;
+  report.phase = update.phase == pod_update::phase_type::refused
+                   ? job_update::phase_type::failed_to_start
+                   : job_update::phase_type::lost;
+  report.reason = update.reason;
+  report.message = update.message.empty() ? "The pod was deleted" : update.message;
+  return report;
 }
 
 } // namespace
@@ -180,8 +202,13 @@ void pod_executor::on_pod_ended(const pod_update& x) {
   pod.message = x.message;
   pod.outputs_json = x.outputs_json;
   pod.masked_outputs = x.masked_outputs;
+  pod.out_of_memory = x.out_of_memory;
+  pod.has_failed_container = !pod.succeeded && x.reason.empty() && x.warning.empty();
+  logs_ = x.logs;
   attempt_.cancel_timeout();
-  if (!x.warning.empty())
+  if (pod.succeeded)
+    pod.lost_output = x.warning;
+  else if (!x.warning.empty())
     attempt_.note(model::log_level::warn, x.warning);
   leave_pod();
   if (attempt_.current_status() == step_status::starting)
@@ -204,16 +231,9 @@ void pod_executor::on_pod_lost(const pod_update& x) {
     return attempt_.end_as_asked_for_good();
   if (mem_.state.ending)
     return attempt_.end_as_asked();
-  std::string_view reason = x.reason;
-  // Executors of older versions report a missing secret only as text.
-  if (reason.empty())
-    reason = x.message.starts_with(secret_refusal)        ? failure_reason::secret_unavailable
-             : x.phase == pod_update::phase_type::refused ? failure_reason::start_failed
-                                                          : failure_reason::job_lost;
-  if (x.no_retry || reason == failure_reason::secret_unavailable)
-    return attempt_.fail_at_once(x.message, reason);
-  attempt_.fail(step_status::platform_failed, x.message.empty() ? "The pod was deleted" : x.message,
-                reason);
+  apply_verdict(attempt_, judge_attempt({.report = report_of_lost_pod(x),
+                                         .place = job_ending::place_type::plain_pod,
+                                         .is_pod_invalid = x.no_retry}));
 }
 
 /// With `forget` nobody wants to know.
@@ -246,14 +266,18 @@ void pod_executor::on(const output_data_told& x) {
   const auto continues = requested_outcome(attempt_, request) == outcome_kind::rescheduled;
   if (pod_->succeeded && mem_.state.external_id && !continues)
     external_work_.record({});
-  if (!pod_->succeeded) {
+  const auto verdict
+    = judge_attempt({.report = report_of_finished_pod(*pod_),
+                     .place = job_ending::place_type::plain_pod,
+                     .strict_outputs = mem_.definition().strict_outputs.value_or(false)});
+  if (verdict.has_failed()) {
     attempt_.set_failure_log(pod_->last_lines);
     take_outputs_of_failure(attempt_, uploaded, {});
     take_outputs_of_failure(attempt_, printed, std::exchange(pod_->masked_outputs, {}));
-    failure_info info{failure_reason::job_failed, 0, pod_->message};
-    info.excerpt = error_excerpt({}, pod_->last_lines);
-    return fail_by_job(attempt_, pod_->message.empty() ? "The pod failed" : pod_->message, info);
   }
+  apply_verdict(attempt_, verdict);
+  if (verdict.has_failed())
+    return;
   if (const auto valid = check_pod_upload(x.what, continues); !valid)
     return attempt_.fail_at_once(valid.error().message, failure_reason::invalid_outputs);
   if (!continues && x.what.params && !x.what.params->empty() && !take_outputs(attempt_, uploaded))
@@ -271,6 +295,7 @@ void pod_executor::reschedule(const reported_outcome& request) {
   call_log log{.size = {.stdout_bytes = std::ssize(pod_->last_lines)},
                .pod_lines = pod_->last_lines};
   pod_.reset();
+  logs_.reset();
   attempt_.reschedule(request, ctx_.now - mem_.state.queued_since(ctx_.now), std::move(log));
 }
 

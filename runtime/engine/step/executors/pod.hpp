@@ -12,9 +12,11 @@ namespace tutti::engine {
 class pod_executor final : public step_executor {
 public:
   pod_executor(step_attempt attempt, std::optional<pod_state>& state,
+               std::optional<model::log_archive>& logs,
                std::optional<external_id_state>& external_id)
     : step_executor(attempt),
       pod_(state),
+      logs_(logs),
       external_work_(attempt, external_id) {}
 
   void start() override;
@@ -39,6 +41,7 @@ private:
   void take_external_id_output(const std::string& outputs_json);
 
   std::optional<pod_state>& pod_;
+  std::optional<model::log_archive>& logs_;
   external_work_tracker external_work_;
 };
 

@@ -161,7 +161,9 @@ void process_executor::on_job_refused() {
 }
 
 void process_executor::on_timer() {
-  if (awaits_pod_executor())
+  if (awaits_pod_status())
+    finish_interrupted_job();
+  else if (awaits_pod_executor())
     on_pod_start_timeout();
   else
     order_job_again();
@@ -170,7 +172,7 @@ void process_executor::on_timer() {
 bool process_executor::cancel(const terminate_run& how) {
   if (!mem_.state.external)
     return false;
-  if (awaits_pod_executor() && !is_cleaning_up()) {
+  if ((awaits_pod_executor() || awaits_pod_status()) && !is_cleaning_up()) {
     release_pod();
     attempt_.set_external(false);
     return false;
@@ -194,6 +196,10 @@ void process_executor::end_job() {
 void process_executor::resume() {
   if (is_cleaning_up()) {
     launch_cancel_job(true);
+    return;
+  }
+  if (awaits_pod_status()) {
+    request_pod({});
     return;
   }
   // Under a leader of an earlier release, the timeout was armed with the order and not at the

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "runtime/engine/job/reported_outcome.hpp"
+#include "runtime/engine/job/verdict.hpp"
 #include "runtime/engine/step/executors/executor.hpp"
 #include "runtime/engine/step/executors/external_work.hpp"
 
@@ -16,6 +18,7 @@ struct process_fields {
   std::optional<model::executor_ref>& executor;
   std::optional<executor_pod_state>& pod;
   std::int64_t& dispatch_count;
+  std::int64_t& lease_ms;
   bool& awaits_placement;
   bool& awaits_environment;
   std::optional<model::process_usage>& usage;
@@ -27,7 +30,7 @@ struct process_fields {
 };
 
 /// Runs a process on a node or in an executor pod. Its timer orders a job again that was rejected
-/// for lack of capacity, or limits the start of the pod. Its cleanup is the job that cancels
+/// for lack of capacity, or limits a wait for the pod. Its cleanup is the job that cancels
 /// external work.
 class process_executor final : public step_executor {
 public:
@@ -72,8 +75,9 @@ private:
 
   void on_job_ended(const job_update& x);
   void reschedule(const job_update& update, const reported_outcome& request);
-  void conclude(const job_update& x);
-  void fail_for_exit(const job_update& update);
+  void finish_job(const job_update& x);
+  job_ending ending_of(const job_update& report, outcome_kind requested) const;
+  void conclude(const job_update& x, const attempt_verdict& verdict);
 
   // -- where it runs (placement.cpp) --------------------------------------------------------------
 
@@ -94,14 +98,17 @@ private:
   void on_pod_progress(const pod_update& update);
   void on_pod_start_timeout();
   void fail_unstarted_pod(const std::string& why, std::string_view reason, bool is_retryable);
-  void fail_for_lost_pod(const job_update& update);
+  /// Returns true if the verdict has to wait, because only Kubernetes knows why the job was
+  /// stopped.
+  bool await_pod_status(const job_update& report);
+  bool awaits_pod_status() const;
+  void finish_interrupted_job();
 
   // -- its files and environment (files.cpp) ------------------------------------------------------
 
   void on_job_preparing(const job_update& update);
   void on_job_storing(const job_update& update);
-  void record_files(const model::job_file_report& report);
-  void fail_for_files(const model::job_file_report& report);
+  void record_files(const model::job_file_report& report, const attempt_verdict& verdict);
 
   // -- the job that cancels external work (cancel_job.cpp) ----------------------------------------
 

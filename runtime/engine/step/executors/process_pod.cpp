@@ -7,7 +7,7 @@
 #include "runtime/engine/job/pod.hpp"
 #include "runtime/engine/job/pod_choice.hpp"
 #include "runtime/engine/job/pod_grant.hpp"
-#include "runtime/engine/step/executors/job_outputs.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/step/executors/process.hpp"
 #include "runtime/model/stored.hpp"
 
@@ -21,7 +21,7 @@ namespace {
 
 using pod_stage = executor_pod_state::stage_type;
 
-constexpr std::int64_t out_of_memory_signal = 9;
+constexpr std::int64_t pod_status_timeout_ms = 30'000;
 
 std::string pod_start_timeout_text(const executor_pod_state& pod) {
   const auto text = "The pod [" + pod.name + "] did not start within kubernetes-start-timeout";
@@ -97,6 +97,7 @@ void process_executor::release_pod() {
   if (!pod || pod->stage == pod_stage::released)
     return;
   pod->stage = pod_stage::released;
+  pod->interruption.clear();
   attempt_.mark_changed();
   attempt_.cancel_wake();
   attempt_.emit(
@@ -119,6 +120,8 @@ void process_executor::on(const pod_update& update) {
                               update.phase == phase::gone ? failure_reason::job_lost
                                                           : failure_reason::start_failed,
                               !update.no_retry && !update.out_of_memory);
+  if (awaits_pod_status())
+    return finish_interrupted_job();
   // A pod that is gone from the API may still run on an unreachable node. Its lease then decides.
   if (!update.has_exited)
     return;
@@ -163,16 +166,28 @@ void process_executor::fail_unstarted_pod(const std::string& why, std::string_vi
     attempt_.fail_at_once(why, reason);
 }
 
-void process_executor::fail_for_lost_pod(const job_update& update) {
-  const auto& pod = *process_.pod;
-  // Kubernetes kills all processes of such a container, including the executor.
-  if (pod.out_of_memory)
-    return fail_by_job(attempt_,
-                       "The pod exceeded its memory limit and was killed; raise kubernetes.memory",
-                       {failure_reason::killed_by_signal, out_of_memory_signal, "OOMKilled"});
-  attempt_.fail(model::step_status::platform_failed,
-                pod.message.empty() ? update.message : update.message + ". " + pod.message,
-                failure_reason::job_lost);
+bool process_executor::await_pod_status(const job_update& report) {
+  auto& pod = process_.pod;
+  if (!pod || pod->stage != pod_stage::running || !pod->message.empty() || mem_.state.ending
+      || report.phase != job_update::phase_type::lost || !report.was_terminated
+      || report.message.empty() || !all_speak(protocol_6, ctx_))
+    return false;
+  pod->interruption = report.message;
+  attempt_.mark_changed();
+  attempt_.cancel_timeout();
+  attempt_.wake_after(pod_status_timeout_ms);
+  return true;
+}
+
+bool process_executor::awaits_pod_status() const {
+  return process_.pod && !process_.pod->interruption.empty();
+}
+
+void process_executor::finish_interrupted_job() {
+  job_update report;
+  report.phase = job_update::phase_type::lost;
+  report.message = std::exchange(process_.pod->interruption, {});
+  finish_job(report);
 }
 
 void process_executor::check_invariants(const attempt_snapshot& /*before*/) const {
@@ -181,6 +196,8 @@ void process_executor::check_invariants(const attempt_snapshot& /*before*/) cons
     return;
   invariant(!attempt_.over() || pod->stage == pod_stage::released,
             "an attempt that is over has released its pod");
+  invariant(!awaits_pod_status() || attempt_.over() || mem_.state.wake_due != 0,
+            "the wait for the status of a pod is bounded");
   invariant(!process_.executor || process_.executor->id == pod_executor_id(pod->job_uuid),
             "the job of a pod runs only on the executor in that pod");
 }

@@ -142,6 +142,8 @@ class StepWriter:
         defaults = compatible_defaults(defaults, node.options)
         options = node.options if node.driver else defaults | node.options
         apply_step_options(step, step_type, options)
+        if step_type.lower() not in ("worker", *CALLER_TYPES):
+            self._edition.apply_to_outputs(step)
         if isinstance(factor := options.get("backoff_factor"), float) and not factor.is_integer() and node.location:
             warn_at(f"backoff_factor={factor} is rounded down; write a whole number", node.location)
         if options.get("cache") and options.get("cache_files") and FILES_INPUT not in node.args:

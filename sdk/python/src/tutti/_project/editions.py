@@ -18,6 +18,11 @@ from tutti._project.workspace import parse_toml, read_pyproject
 from tutti.errors import DefinitionWarning, TuttiError
 
 
+def _loads_table(params: Mapping[str, Any]) -> bool:
+    target = settings.get("to") if isinstance(settings := params.get("copy"), dict) else None
+    return isinstance(target, dict) and ("table" in target or (isinstance(target.get("format"), str) and target["format"] == "delta"))
+
+
 class Edition(NamedTuple):
     """Each default is new in edition 2, and has a row in docs/reference/editions.md. Those of YAML are in runtime/dsl/edition.hpp."""
 
@@ -31,6 +36,7 @@ class Edition(NamedTuple):
     installs_requirements: bool  # requirements.txt and .python-version select the environment.
     uses_active_environment: bool  # Without a lock, steps use the virtual environment that the server was started in.
     checks_templates: bool  # A mismatch with a template in Maestro's form is an error.
+    requires_outputs: bool  # An output that cannot be stored fails its step.
     strict_warnings: bool  # The warnings of a push fail `tutti validate --strict`.
     imports_in_steps: bool  # The default of the option import_in_steps.
     relocates_paths: bool  # An absolute path of a project file in a traced argument leads into the bundle.
@@ -42,10 +48,15 @@ class Edition(NamedTuple):
         """Adds the settings that the edition implies. `step` is the JSON form of a job with the `params`."""
         if "sub_type" in step:
             step |= {"strict_template": True} if self.checks_templates else {}
-        elif self.evolves_tables and step["type"] == "Copy" and isinstance(settings := params.get("copy"), dict):
-            target = settings.get("to")
-            if isinstance(target, dict) and ("table" in target or (isinstance(target.get("format"), str) and target["format"] == "delta")):
-                step["params"]["copy"]["value"].setdefault("evolve", {"type": "BOOLEAN", "value": True})
+        elif self.evolves_tables and step["type"] == "Copy" and _loads_table(params):
+            step["params"]["copy"]["value"].setdefault("evolve", {"type": "BOOLEAN", "value": True})
+        if self.requires_outputs and ("sub_type" in step or ("copy" in params and not _loads_table(params))):
+            step["strict_outputs"] = True
+
+    def apply_to_outputs(self, step: dict[str, Any]) -> None:
+        """For a job or a function, after its options."""
+        if self.requires_outputs and step.get("params", {}).keys() & {"output_files", "kubernetes"}:
+            step.setdefault("strict_outputs", True)
 
     def signal_name(self, name: str) -> str:
         connection, _, table = name.rpartition("/")

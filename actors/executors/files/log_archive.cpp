@@ -1,8 +1,13 @@
-#include "actors/executors/pool/log_archive.hpp"
+#include "actors/executors/files/log_archive.hpp"
 
+#include "actors/executors/blobs/file_io.hpp"
+#include "actors/executors/process/unique_fd.hpp"
 #include "runtime/model/stored.hpp"
 
+#include <fcntl.h>
+
 #include <algorithm>
+#include <cerrno>
 
 namespace tutti::actors {
 
@@ -96,6 +101,19 @@ bool append_record(log_piece& out, const log_piece& record, std::int64_t limit) 
 
 } // namespace
 
+result<log_piece> to_log_piece(result<worker::log_chunk> chunk) {
+  TUTTI_TRY(chunk);
+  return log_piece{std::move(chunk->data), chunk->offset, chunk->skipped, chunk->size,
+                   std::move(chunk->time_marks)};
+}
+
+log_reader logs_of_job(const worker::process_runner& runner, std::string uuid) {
+  return
+    [&runner, uuid = std::move(uuid)](bool of_stderr, std::int64_t offset, std::int64_t limit) {
+      return to_log_piece(runner.read_log(uuid, of_stderr ? "stderr" : "stdout", offset, limit));
+    };
+}
+
 std::int64_t log_size(const log_reader& read) {
   return stream_size(read, false) + stream_size(read, true);
 }
@@ -112,9 +130,27 @@ model::log_archive archive_log_tail(const log_reader& read) {
   return archive;
 }
 
-result<std::int64_t> write_log_archive(const log_reader& read,
-                                       const std::function<status(std::string_view)>& write) {
-  return write_streams(read, 0, write);
+result<model::log_archive> store_log_archive(const log_reader& read,
+                                             const std::string& scratch_file,
+                                             const model::blob_scope& scope,
+                                             const files::file_transfer& transfer) {
+  const worker::unique_fd file{
+    ::open(scratch_file.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600)};
+  const auto write = [&](std::string_view bytes) {
+    return blobs::write_fully(file.get(), scratch_file, bytes);
+  };
+  const auto position = file ? write_streams(read, 0, write)
+                             : blobs::file_error("create", scratch_file, errno);
+  // This is no outage: waiting would keep the files that fill this disk.
+  if (!position)
+    return error{ec::io, position.error().message};
+  model::log_archive archive{.index_position = *position};
+  const auto upload = [&]() -> status {
+    archive.blob = TUTTI_TRY(transfer.blobs.store_log(scope, file.get()));
+    return unit{};
+  };
+  TUTTI_TRY(transfer.with_retries(upload));
+  return archive;
 }
 
 result<log_piece> read_log_archive(const model::log_archive& archive, engine::blob_client& blobs,

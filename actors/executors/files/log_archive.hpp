@@ -1,11 +1,13 @@
 #pragma once
 
+#include "actors/executors/files/file_transfer.hpp"
+#include "actors/executors/process/process_runner.hpp"
 #include "runtime/engine/blob/client.hpp"
 #include "runtime/jobs/pool/messages.hpp"
 
 #include <functional>
 
-/// The logs of a job that ran on an executor. An archive is a sequence of stored `log_piece`
+/// The logs of a finished job. An archive is a sequence of stored `log_piece`
 /// records, followed by their index, so a read needs only the index and the pieces it returns.
 namespace tutti::actors {
 
@@ -15,15 +17,23 @@ inline constexpr std::int64_t inline_log_max_bytes = 2048;
 using log_reader = std::function<result<jobs::pool::log_piece>(bool of_stderr, std::int64_t offset,
                                                                std::int64_t limit)>;
 
+result<jobs::pool::log_piece> to_log_piece(result<worker::log_chunk> chunk);
+
+/// The runner must outlive the result.
+log_reader logs_of_job(const worker::process_runner& runner, std::string uuid);
+
 /// Of both streams together, including dropped bytes; 0 if they cannot be read.
 std::int64_t log_size(const log_reader& read);
 
 /// The last `inline_log_max_bytes` of each stream, in `log_archive::bytes`.
 model::log_archive archive_log_tail(const log_reader& read);
 
-/// Writes all that is kept of both streams. Returns the position of the index.
-result<std::int64_t> write_log_archive(const log_reader& read,
-                                       const std::function<status(std::string_view)>& write);
+/// Stores all that is kept of both streams as a blob. The caller removes `scratch_file` after its
+/// last try, because an upload of the same file continues the earlier one.
+result<model::log_archive> store_log_archive(const log_reader& read,
+                                             const std::string& scratch_file,
+                                             const model::blob_scope& scope,
+                                             const files::file_transfer& transfer);
 
 /// Reads `limit` bytes from `offset` on, or up to the next dropped range or the end, as from the
 /// files of a member. May block on the blob store.
