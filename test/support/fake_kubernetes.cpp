@@ -136,6 +136,10 @@ bool fake_kubernetes::wait_for_watch(int count) {
   return wait_until([&] { return watches_ >= count; });
 }
 
+bool fake_kubernetes::wait_for_log_reads(int count) {
+  return wait_until([&] { return log_reads_ >= count; });
+}
+
 // -- what happens ---------------------------------------------------------------------------------
 
 void fake_kubernetes::record(const std::string& type, const std::string& name, bool listed_before) {
@@ -152,8 +156,9 @@ void fake_kubernetes::set_status(const std::string& name, json::object status) {
   record("MODIFIED", name, is_listed(pods_.at(name)));
 }
 
-void fake_kubernetes::run(const std::string& name) {
+void fake_kubernetes::run(const std::string& name, std::string log) {
   const std::lock_guard guard{lock_};
+  logs_[name] = std::move(log);
   set_status(name, {{"phase", "Running"}});
 }
 
@@ -281,8 +286,11 @@ fake_kubernetes::response fake_kubernetes::answer(const request& asked) {
     --logs_refused_;
     return refuse(log_status_, "no log");
   }
-  if (is_log)
+  if (is_log) {
+    ++log_reads_;
+    changed_.notify_all();
     return reply(200, logs_[name]);
+  }
   if (asked.method() == http::verb::delete_)
     return remove_as_asked(asked, name);
   return asked.method() == http::verb::patch ? release(name) : reply(200, pods_.at(name));

@@ -44,10 +44,11 @@ public:
   /// Watches that have begun.
   int watches() const;
   bool wait_for_watch(int count = 1);
+  bool wait_for_log_reads(int count);
 
   // -- what happens -------------------------------------------------------------------------------
 
-  void run(const std::string& name);
+  void run(const std::string& name, std::string log = {});
   /// Its container ends with this exit code after it has printed `log`.
   void finish(const std::string& name, int exit_code = 0, std::string log = {});
   void wait(const std::string& name, const std::string& reason, const std::string& message);
@@ -104,6 +105,7 @@ private:
   std::int64_t forgotten_ = 0; ///< versions up to it
   int epoch_ = 0;              ///< watches of an earlier one end
   int watches_ = 0;
+  int log_reads_ = 0;
   int broken_ = 0;
   unsigned broken_status_ = 503;
   int logs_refused_ = 0;

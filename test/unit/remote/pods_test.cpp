@@ -271,6 +271,17 @@ TEST_CASE("outputs of a pod are never lost without a word") {
   }
 }
 
+TEST_CASE("outputs survive the rotation of the log") {
+  test::fake_kubernetes api;
+  node n{api};
+  n.order("u1");
+  n.next(phase::created);
+  api.run("u1", prints_outputs);
+  REQUIRE(api.wait_for_log_reads(2));
+  api.finish("u1", 0, "the newest file\n");
+  CHECK(n.next(phase::succeeded).outputs_json == R"({"n":5})");
+}
+
 TEST_CASE("a stop does not wait for the next try to read a log") {
   test::fake_kubernetes api;
   node n{api, std::chrono::hours{1}};
