@@ -6,7 +6,7 @@
 #include "actors/executors/scheduler/process_language.hpp"
 #include "actors/executors/workers/job_broker.hpp"
 #include "actors/node/blobs/blob_part.hpp"
-#include "actors/node/cache/cache_input_reader.hpp"
+#include "actors/node/inputs/step_input_reader.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/data_folder.hpp"
 #include "actors/node/default_params.hpp"
@@ -365,8 +365,8 @@ node::~node() {
     file_part_->stop();
   if (deadlines_)
     deadlines_->stop();
-  if (cache_inputs_)
-    cache_inputs_->stop();
+  if (step_inputs_)
+    step_inputs_->stop();
   if (credentials_)
     credentials_->stop();
   if (broker_)

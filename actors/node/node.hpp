@@ -52,7 +52,7 @@ class job_broker;
 class credential_part;
 struct data_folder;
 struct executor_deps;
-class cache_input_reader;
+class step_input_reader;
 class deadline_checker;
 class file_part;
 class node_isolation;
@@ -207,7 +207,7 @@ private:
   std::shared_ptr<blob_part> blobs_;
   std::shared_ptr<file_part> file_part_;
   std::shared_ptr<deadline_checker> deadlines_;
-  std::shared_ptr<cache_input_reader> cache_inputs_;
+  std::shared_ptr<step_input_reader> step_inputs_;
   std::shared_ptr<check_jobs> check_jobs_;
   std::shared_ptr<job_broker> broker_;
   std::shared_ptr<pool_handle> pool_;

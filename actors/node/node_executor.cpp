@@ -5,7 +5,7 @@
 #include "actors/executors/scheduler/executor.hpp"
 #include "actors/executors/scheduler/job_words.hpp"
 #include "actors/node/blobs/blob_part.hpp"
-#include "actors/node/cache/cache_input_reader.hpp"
+#include "actors/node/inputs/step_input_reader.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/executors/executor_port.hpp"
 #include "actors/node/executors/pod_admission.hpp"
@@ -84,8 +84,8 @@ void node::start_executor() {
   start_pods(work);
   start_caller(work);
   deadlines_ = std::make_shared<deadline_checker>(*this, teller(work));
-  cache_inputs_ = std::make_shared<cache_input_reader>(*this, options_.python, teller(work));
-  work.remote = std::make_shared<remote_dispatch>(caller_, pods_, deadlines_, cache_inputs_,
+  step_inputs_ = std::make_shared<step_input_reader>(*this, options_.python, teller(work));
+  work.remote = std::make_shared<remote_dispatch>(caller_, pods_, deadlines_, step_inputs_,
                                                   teller(work));
   start_pool(work);
   executor_ = spawn_executor(*system_, std::move(work));

@@ -1,6 +1,6 @@
 #include "actors/node/remote_dispatch.hpp"
 
-#include "actors/node/cache/cache_input_reader.hpp"
+#include "actors/node/inputs/step_input_reader.hpp"
 #include "actors/node/monitoring/deadline_checker.hpp"
 #include "actors/node/node.hpp"
 
@@ -17,7 +17,9 @@ void remote_dispatch::carry_out(const wire::work& order) {
   } else if (std::holds_alternative<engine::check_deadlines>(*order.what)) {
     deadlines_->request(order.step);
   } else if (const auto* inputs = std::get_if<engine::read_cache_inputs>(order.what.get())) {
-    cache_inputs_->request(order.step, *inputs);
+    step_inputs_->request(order.step, *inputs);
+  } else if (const auto* range = std::get_if<engine::read_list_bytes>(order.what.get())) {
+    step_inputs_->request(order.step, *range);
   } else if (pods_) {
     caf::anon_send(pods_, order);
   } else if (const auto* pod = std::get_if<engine::run_pod>(order.what.get())) {

@@ -8,7 +8,7 @@
 
 namespace tutti::actors {
 
-class cache_input_reader;
+class step_input_reader;
 class deadline_checker;
 
 /// Hands effects to the node's HTTP caller, its actor for pods and its background readers.
@@ -19,11 +19,11 @@ public:
   /// `pods` is null on a node that knows no Kubernetes.
   remote_dispatch(std::shared_ptr<remote::http_caller> caller, wire::pods_actor pods,
                   std::shared_ptr<deadline_checker> deadlines,
-                  std::shared_ptr<cache_input_reader> cache_inputs, step_sender send)
+                  std::shared_ptr<step_input_reader> step_inputs, step_sender send)
     : caller_(std::move(caller)),
       pods_(std::move(pods)),
       deadlines_(std::move(deadlines)),
-      cache_inputs_(std::move(cache_inputs)),
+      step_inputs_(std::move(step_inputs)),
       send_(std::move(send)) {}
 
   void carry_out(const wire::work& order) override;
@@ -32,7 +32,7 @@ private:
   std::shared_ptr<remote::http_caller> caller_;
   wire::pods_actor pods_;
   std::shared_ptr<deadline_checker> deadlines_;
-  std::shared_ptr<cache_input_reader> cache_inputs_;
+  std::shared_ptr<step_input_reader> step_inputs_;
   step_sender send_;
 };
 

@@ -285,7 +285,7 @@ result<param_map> evaluate_step_params(const step_inputs& in, std::int64_t now) 
   auto around = around_step(in, now);
   auto good = evaluation{*out, around}.evaluate_all();
   if (good)
-    good = check_size(*out, "step", in.step.step_id, in.size_max);
+    good = check_step_size(*out, "step", in.step.step_id, in.size_max);
   if (good && in.instance.environment && in.instance.environment->is_strict)
     good = check_environment_use(*out, in);
   if (!good)

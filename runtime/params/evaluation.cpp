@@ -2,6 +2,7 @@
 
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
+#include "runtime/base/stored_list_format.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/decimals.hpp"
 #include "runtime/model/names/default_functions.hpp"
@@ -17,6 +18,7 @@
 #include "runtime/params/merge.hpp"
 #include "runtime/params/pass_down.hpp"
 #include "runtime/params/shadowing.hpp"
+#include "runtime/params/stored_list.hpp"
 #include "runtime/params/typed_reference.hpp"
 
 #include <algorithm>
@@ -127,6 +129,17 @@ std::string missing_output_advice(host_functions* host, std::string_view step_id
          + "', 'DEFAULT')";
 }
 
+/// Loops and NoOp steps only pass the reference on, as it is or as JSON. Any other use would take it
+/// for the items.
+bool can_use_paged_list(model::step_type type, std::string_view name, const result<value>& raw) {
+  if (name == "python" || name == "loop_params")
+    return true;
+  const auto* text = raw ? raw->as<std::string>() : nullptr;
+  return (type == model::step_type::noop || type == model::step_type::foreach
+          || type == model::step_type::while_)
+         && text && text->find(stored_value_prefix) <= 1;
+}
+
 void add_note(param& x, const conversion_note& note) {
   if (!note.key.empty())
     x.meta.set(std::string{note.key}, "\"" + note.text + "\"");
@@ -165,11 +178,22 @@ status evaluation::evaluate(std::string_view name, param& x) {
                                                   + std::to_string(chain_max) + " references");
   chain_.push_back(name);
   const auto outer = std::exchange(origin_, model::param_origin{0});
+  const auto lists_before = paged_list_reads_;
   auto raw = raw_result(name, x);
   const auto read = std::exchange(origin_, outer);
   chain_.pop_back();
+  if (paged_list_reads_ != lists_before && around_.step
+      && !can_use_paged_list(around_.step->type, name, raw))
+    return kind::refuse(kind::validation,
+                        "Param " + bracketed(name)
+                          + " reads a list that is too long for a param. Only a foreach loop or a "
+                            "Python step can read it; pass it to other steps as a file");
   if (!raw)
     return raw.error();
+  if (is_array_type(x.type) && is_paged_list(*raw)) {
+    raw = with_list_type(*raw, x.type);
+    x.type = model::param_type::text;
+  }
   const auto keeps_type = typed_reference(x).has_value();
   const auto type = keeps_type && x.type == model::param_type::text ? model::make_param(*raw).type
                                                                     : x.type;

@@ -3,6 +3,7 @@
 #include "runtime/model/loop_rows.hpp"
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/kinds.hpp"
+#include "runtime/params/stored_list.hpp"
 
 #include <cassert>
 #include <optional>
@@ -29,7 +30,7 @@ model::param loop_param(value x, std::int64_t now,
 }
 
 bool is_array(const value& x) {
-  return array_length(x).has_value();
+  return array_length(x).has_value() || may_be_stored_list(x);
 }
 
 /// The evaluated entries of `loop_params`, each of the kind that the loop at `place` wants.
@@ -124,7 +125,7 @@ value element(const value& x, std::uint64_t i) {
 }
 
 model::param_map iteration_params(const model::value_map& loop, std::int64_t index,
-                                  std::int64_t now) {
+                                  std::int64_t now, const model::value_map& items) {
   model::param_map out;
   out.reserve(loop.size() + 1);
   out.append("loop_index", loop_param(value{index}, now));
@@ -137,7 +138,8 @@ model::param_map iteration_params(const model::value_map& loop, std::int64_t ind
     assert(size > 0);
     if (size == 0)
       continue;
-    out.set(name, loop_param(element(x, rest % size), now));
+    const auto* item = items.find(name);
+    out.set(name, loop_param(item ? *item : element(x, rest % size), now));
     rest /= in_rows ? 1 : size;
   }
   return out;

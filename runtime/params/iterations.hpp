@@ -10,12 +10,16 @@
 /// length, as ranges are never expanded.
 namespace tutti::params {
 
+/// A part of a loop gets only its own items of such a list.
+inline constexpr std::uint64_t long_list_items_min = 256;
+
 /// Whether an entry of loop values is no array, but marks that the arrays are walked together.
 /// Stored: that entry has an empty name and is a boolean.
 bool is_rows_marker(std::string_view name, const model::value& x);
 bool has_rows_marker(const model::value_map& loop);
 
-/// The evaluated loop parameters of a foreach step, in order. Refuses what is no array.
+/// The evaluated loop parameters of a foreach step, in order. Refuses what is neither an array nor
+/// a reference to a stored list.
 /// @param step names the step in errors
 result<model::value_map> loop_values(const model::param_map& step_params, std::string_view step);
 
@@ -31,9 +35,10 @@ model::value element(const model::value& x, std::uint64_t i);
 
 /// `loop_index` and one scalar for each array; the first array varies fastest. They are evaluated
 /// as they are: a `$` in a text is not looked at, unless they are merged as run parameters.
+/// `items` take the place of the elements of the arrays with their names.
 /// @pre `0 <= index < *iteration_count(loop)`
 model::param_map iteration_params(const model::value_map& loop, std::int64_t index,
-                                  std::int64_t now);
+                                  std::int64_t now, const model::value_map& items = {});
 
 // -- while (spec 02 §6.5) -------------------------------------------------------------
 

@@ -24,4 +24,9 @@ status check_run_params(const model::param_map& x, std::size_t max = run_params_
 status check_size(const model::param_map& x, std::string_view owner, std::string_view id,
                   std::size_t max = size_max);
 
+/// The same for the params of a step, whose long lists may have five times `max` in addition. For a
+/// loop those are only the lists in `loop_params`, because all its iterations get the other params.
+status check_step_size(const model::param_map& x, std::string_view owner, std::string_view id,
+                       std::size_t max);
+
 } // namespace tutti::params

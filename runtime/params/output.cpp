@@ -7,6 +7,7 @@
 #include "runtime/params/limits.hpp"
 #include "runtime/params/merge.hpp"
 #include "runtime/params/pass_down.hpp"
+#include "runtime/params/stored_list.hpp"
 
 #include <string>
 
@@ -76,6 +77,13 @@ result<param> merge_output(std::string_view name, const param* own, const param&
   std::optional<param> baseline;
   if (own)
     baseline = own->mode == model::param_mode::immutable ? *own : to_definition(*own);
+  // The reference to a long list is a string, and takes the declared type along.
+  const auto replaces_array = own && is_array_type(own->type) && reported.literal
+                              && is_paged_list(*reported.literal);
+  if (replaces_array) {
+    baseline->type = model::param_type::text;
+    baseline->literal = value{std::string{}};
+  }
   auto merged = merge_one(name, baseline ? &*baseline : nullptr, reported,
                           {model::param_source::output_parameter, false, false});
   if (!merged)
@@ -86,7 +94,8 @@ result<param> merge_output(std::string_view name, const param* own, const param&
   auto typed = coerce(name, merged->type, *std::move(raw));
   if (!typed)
     return typed.error();
-  merged->evaluated_result = *std::move(typed);
+  merged->evaluated_result = replaces_array ? with_list_type(*reported.literal, own->type)
+                                            : *std::move(typed);
   merged->evaluated_time = reported.evaluated_time.value_or(now);
   return merged;
 }
@@ -123,7 +132,7 @@ result<param_map> merge_outputs(param_map own, const param_map& reported, std::s
     }
   }
   if (!reported.empty()) {
-    auto good = check_size(own, "step", step, rules.size_max);
+    auto good = check_step_size(own, "step", step, rules.size_max);
     if (!good)
       return good.error();
   }

@@ -259,7 +259,7 @@ result<param_map> outputs_from_json(std::string_view text, std::int64_t now,
       return read.error();
     out.append(std::string{name}, *std::move(read));
   }
-  auto good = check_size(out, "output", "params", rules.size_max);
+  auto good = check_step_size(out, "output", "params", rules.size_max);
   if (!good)
     return good.error();
   return out;

@@ -298,6 +298,7 @@ private:
                  [&](const engine::erase_job&) {},
                  [&](const engine::confirm_external_id&) {},
                  [&](const engine::read_cache_inputs&) {},
+                 [&](const engine::read_list_bytes&) {},
                  [&](const engine::check_deadlines&) {},
                  [&](const engine::worker_order&) {}, // Keepers give these to the broker.
                  [&](const engine::call_http& o) { on_call(x.step, o); },

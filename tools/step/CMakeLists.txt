@@ -23,11 +23,13 @@ add_executable(tutti-step
   warm_sandbox.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/attachments.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/attempt_files.cpp
+  ${PROJECT_SOURCE_DIR}/actors/executors/process/blob_digest.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/job_cgroups.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/job_traces.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/kernel_files.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/last_line.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/log_segments.cpp
+  ${PROJECT_SOURCE_DIR}/actors/executors/process/output_pages.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/output_scanner.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/outputs.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/process_tree.cpp
@@ -39,6 +41,7 @@ add_executable(tutti-step
   ${PROJECT_SOURCE_DIR}/runtime/base/error_excerpt.cpp
   ${PROJECT_SOURCE_DIR}/runtime/base/escapes.cpp
   ${PROJECT_SOURCE_DIR}/runtime/base/json_masking.cpp
+  ${PROJECT_SOURCE_DIR}/runtime/base/json_spans.cpp
   ${PROJECT_SOURCE_DIR}/runtime/base/json_syntax.cpp
   ${PROJECT_SOURCE_DIR}/runtime/base/log_line.cpp
   ${PROJECT_SOURCE_DIR}/runtime/base/masker.cpp)

@@ -35,6 +35,8 @@ inline constexpr char spare_tmp[] = "tmp.new";
 inline constexpr char out[] = "out";
 inline constexpr char output[] = "out/output.json";
 inline constexpr char external_id[] = "out/external_id";
+/// In `out`: blobs that the node stores when the job has succeeded, each named by its digest.
+inline constexpr char pending_blobs[] = ".blobs";
 /// Values that the job wants masked. With the dot, it is no attachment.
 inline constexpr char mask[] = "out/.mask";
 /// Created by a driver that offers its slot. The daemon evicts the driver by renaming it.

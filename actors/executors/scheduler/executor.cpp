@@ -109,6 +109,7 @@ void executor::on_work(const wire::work& x) {
                [&](const engine::call_http&) { pass_on(); },
                [&](const engine::run_pod&) { pass_on(); },
                [&](const engine::read_cache_inputs&) { pass_on(); },
+               [&](const engine::read_list_bytes&) { pass_on(); },
                [&](const engine::check_deadlines&) { pass_on(); },
                [](const engine::worker_order&) {}, // Keepers give these to the broker.
                [&](const engine::end_remote&) { pass_on(); },

@@ -87,9 +87,13 @@ result<model::param> loop_param_of(const entity_id& step, const std::string& nam
     found = given;
   out.type = found->type;
   out.evaluated_result = found->evaluated_result;
+  if (const auto* item = spec && found == all.find(name) ? spec->loop_items.find(name) : nullptr) {
+    out.type = model::make_param(*item).type;
+    out.evaluated_result = *item;
+  }
   out.origin = found->origin;
-  if (found->evaluated_result)
-    out.origin |= origin_in_iteration(loop->spec, name, *found->evaluated_result);
+  if (out.evaluated_result)
+    out.origin |= origin_in_iteration(loop->spec, name, *out.evaluated_result);
   return out;
 }
 

@@ -3,7 +3,6 @@
 #include "runtime/engine/graph/carried_leaves.hpp"
 #include "runtime/engine/graph/restart_path.hpp"
 #include "runtime/engine/graph/run_graph.hpp"
-#include "runtime/engine/loop/changed_values.hpp"
 #include "runtime/engine/restart/restart_warnings.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
@@ -92,6 +91,12 @@ bool renews_answers(const loop_spec& loop, const earlier_run& before) {
          && before.state.status == model::run_status::succeeded;
 }
 
+model::param_map earlier_loop_params(const earlier_run& before) {
+  const auto& run = *before.run;
+  return params::iteration_params(run.loop->spec.loop_values, run.spec.instance_id - 1, 0,
+                                  run.spec.loop_items);
+}
+
 /// Whether a foreach must not continue an earlier run, although the position has the same values.
 bool is_superseded(const loop_spec& loop, const earlier_run& before, iteration_retry retry) {
   if (loop.initiator.type != model::initiator_type::foreach)
@@ -102,8 +107,7 @@ bool is_superseded(const loop_spec& loop, const earlier_run& before, iteration_r
     return true;
   // A restart of the iteration replaced a loop value, for that run only.
   const auto& given = before.run->spec.params;
-  const auto values = params::iteration_params(loop.loop_values, before.run->spec.instance_id - 1,
-                                               0);
+  const auto values = earlier_loop_params(before);
   return std::any_of(values.begin(), values.end(), [&](const auto& entry) {
     const auto* value = given.find(entry.first);
     return value != nullptr && value->evaluated_result != entry.second.evaluated_result;
@@ -143,6 +147,7 @@ result<leaf_counts> leaves_taken_back(const loop_ptr& loop, const earlier_run& b
 
 /// `request` is the restart that names the iteration, or null.
 result<restart_decision> decide_iteration(const loop_ptr& loop, const earlier_run& before,
+                                          const model::value_map& items,
                                           const model::restart_config* request,
                                           model::run_policy policy, iteration_retry retry,
                                           const row_reader& reader) {
@@ -150,6 +155,7 @@ result<restart_decision> decide_iteration(const loop_ptr& loop, const earlier_ru
   next.workflow_id = loop->spec.inline_id;
   next.instance_id = before.run->spec.instance_id;
   next.run_id = loop->spec.inline_run;
+  next.loop_items = items;
   next.partial = policy != model::run_policy::restart_from_beginning;
   if (next.partial)
     next.versions = before.run->spec.versions;
@@ -175,17 +181,19 @@ result<restart_decision> decide_iteration(const loop_ptr& loop, const earlier_ru
 }
 
 result<iteration_restart> continue_iteration(const loop_ptr& loop, const earlier_run& before,
-                                             iteration_retry retry, const row_reader& reader) {
+                                             const model::value_map& items, iteration_retry retry,
+                                             const row_reader& reader) {
   constexpr auto from_beginning = model::run_policy::restart_from_beginning;
   const auto iteration = before.run->spec.instance_id;
   // Nothing that was requested for other loop values applies.
-  const auto has_same_values = same_loop_values(before.run->loop->spec.loop_values,
-                                                loop->spec.loop_values, iteration);
+  const auto has_same_values
+    = earlier_loop_params(before)
+      == params::iteration_params(loop->spec.loop_values, iteration - 1, 0, items);
   const auto* request = has_same_values ? restart_for(loop->spec, iteration) : nullptr;
   const auto starts_over = !has_same_values || retry == iteration_retry::all_steps
                            || (!request && is_superseded(loop->spec, before, retry));
   const auto policy = starts_over ? from_beginning : policy_of(loop->spec, iteration);
-  auto next = TUTTI_TRY(decide_iteration(loop, before, request, policy, retry, reader));
+  auto next = TUTTI_TRY(decide_iteration(loop, before, items, request, policy, retry, reader));
   auto complete = policy == model::run_policy::restart_from_incomplete
                   && before.state.status == model::run_status::succeeded;
   // A retry repeats ignored failures too. If those are below its steps, the whole iteration runs.
@@ -193,7 +201,8 @@ result<iteration_restart> continue_iteration(const loop_ptr& loop, const earlier
     const auto ignored = to_string(model::step_status::completed_with_error);
     complete = complete && !next.has_work && !before.state.leaves.by_status.contains(ignored);
     if (!complete && !next.has_work)
-      next = TUTTI_TRY(decide_iteration(loop, before, request, from_beginning, retry, reader));
+      next
+        = TUTTI_TRY(decide_iteration(loop, before, items, request, from_beginning, retry, reader));
   }
   complete = complete && next.spec.asked_again.empty() && next.check();
   return iteration_restart{complete, std::move(next)};
@@ -221,8 +230,9 @@ result<leaf_counts> leaves_of_iterations(const loop_ptr& loop, std::int64_t firs
 }
 
 result<std::optional<iteration_restart>>
-restart_of_iteration(const loop_ptr& loop, std::int64_t iteration, std::int64_t run,
+restart_of_iteration(const loop_ptr& loop, std::int64_t iteration, const model::value_map& items,
                      iteration_retry retry, const row_reader& reader, earlier_loops& cache) {
+  const auto run = loop->spec.inline_run;
   auto* restart = restart_for(loop->spec, iteration);
   // Those of its chunk were taken back with the iteration that was asked for.
   if (is_behind_target(loop->spec, iteration)
@@ -234,7 +244,7 @@ restart_of_iteration(const loop_ptr& loop, std::int64_t iteration, std::int64_t 
   if (!*earlier)
     return std::optional<iteration_restart>{};
   auto& before = **earlier;
-  auto out = TUTTI_TRY(continue_iteration(loop, before, retry, reader));
+  auto out = TUTTI_TRY(continue_iteration(loop, before, items, retry, reader));
   if (out.complete)
     return std::optional{std::move(out)};
   auto again = leaves_taken_back(loop, before, out.decision, reader);

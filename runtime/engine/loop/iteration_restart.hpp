@@ -25,11 +25,11 @@ using earlier_loops = std::map<std::int64_t, loop_ptr>;
 /// The restart that a loop has for one of its iterations; null if it is not the one.
 const model::restart_config* restart_for(const loop_spec& loop, std::int64_t iteration);
 
-/// What is left of iteration `iteration` before run `run`, or what the restart asks for; nothing if
-/// it never ran.
+/// What is left of iteration `iteration` before the run of `loop`, or what the restart asks for;
+/// nothing if it never ran. `items` are its new `run_spec::loop_items`.
 /// Errors: unavailable (an earlier run is not seen to be over yet: try again), corrupt.
 result<std::optional<iteration_restart>>
-restart_of_iteration(const loop_ptr& loop, std::int64_t iteration, std::int64_t run,
+restart_of_iteration(const loop_ptr& loop, std::int64_t iteration, const model::value_map& items,
                      iteration_retry retry, const row_reader& reader, earlier_loops& cache);
 
 /// What the loop has counted, before run `run`, of the iterations `first..last` of one chunk.

@@ -35,7 +35,7 @@ status loop_processor::on(const run_iterations& x) {
   if (x.dropped)
     return report_dropped(x);
   for (auto i = x.first; i <= x.last; ++i)
-    TUTTI_TRY(launch(mem_.loop, i, x.values, x.retry));
+    TUTTI_TRY(launch(mem_.loop, i, x));
   out_.at_rest = mem_.state.launched == mem_.state.ended && !mem_.state.reporting;
   return unit{};
 }
@@ -57,7 +57,10 @@ status loop_processor::on(const run_iteration_again& x) {
   auto body = TUTTI_TRY(compile(x.spec.body));
   auto loop = std::make_shared<const compiled_loop>(compiled_loop{x.spec, std::move(body)});
   write_row(rows::loop(mem_.id.workflow_id, x.spec.inline_run), x.spec);
-  return relaunch(loop, x.iteration, x.iteration, iteration_retry::none);
+  run_iterations request;
+  request.first = request.last = x.iteration;
+  request.items.push_back(x.items);
+  return relaunch(loop, request);
 }
 
 status loop_processor::launch_retried(const run_iterations& x) {
@@ -73,15 +76,14 @@ status loop_processor::launch_retried(const run_iterations& x) {
       return loop.error().code == ec::unavailable ? postpone() : loop.error();
     mem_.retried = std::move(*loop);
   }
-  return relaunch(mem_.retried, x.first, x.last, x.retry);
+  return relaunch(mem_.retried, x);
 }
 
 /// Launches iterations in the run of `loop`, whether this part has counted them before or not.
-status loop_processor::relaunch(const loop_ptr& loop, std::int64_t first, std::int64_t last,
-                                iteration_retry retry) {
+status loop_processor::relaunch(const loop_ptr& loop, const run_iterations& request) {
   auto before = mem_.state;
   status ok = unit{};
-  for (auto i = first; i <= last && ok; ++i) {
+  for (auto i = request.first; i <= request.last && ok; ++i) {
     if (run_of_iteration(i) != loop->spec.inline_run) {
       const auto bit = 1ULL << ((i - 1) % chunk_size);
       mem_.state.launched &= ~bit;
@@ -89,7 +91,7 @@ status loop_processor::relaunch(const loop_ptr& loop, std::int64_t first, std::i
       std::erase_if(mem_.state.again, [&](auto& y) { return y.iteration == i; });
       mem_.state.again.push_back({i, loop->spec.inline_run});
     }
-    ok = launch(loop, i, {}, retry);
+    ok = launch(loop, i, request);
   }
   if (ok || ok.error().code != ec::unavailable)
     return ok;
@@ -101,18 +103,21 @@ status loop_processor::relaunch(const loop_ptr& loop, std::int64_t first, std::i
 }
 
 status loop_processor::launch(const loop_ptr& loop, std::int64_t iteration,
-                              const model::value_map& values, iteration_retry retry) {
+                              const run_iterations& request) {
   auto bit = 1ULL << ((iteration - 1) % chunk_size);
   auto run = loop->spec.inline_run;
   if ((mem_.state.launched & bit) != 0)
     return unit{};
+  const auto& values = request.values;
+  auto items = request.items.empty() ? model::value_map{}
+                                     : request.items.at(iteration - request.first);
   create_run order;
   order.spec.loop_values = values;
   auto complete = false;
   std::string refusal;
   if (iteration <= loop->spec.ancestor_iterations) {
-    auto before
-      = TUTTI_TRY(restart_of_iteration(loop, iteration, run, retry, *ctx_.rows, earlier_loops_));
+    auto before = TUTTI_TRY(
+      restart_of_iteration(loop, iteration, items, request.retry, *ctx_.rows, earlier_loops_));
     if (before) {
       complete = before->complete;
       if (const auto ok = before->decision.check(); !ok)
@@ -134,6 +139,7 @@ status loop_processor::launch(const loop_ptr& loop, std::int64_t iteration,
   order.spec.uuid = ctx_.make_uuid();
   order.spec.create_time = ctx_.now;
   order.spec.iteration = true;
+  order.spec.loop_items = std::move(items);
   if (complete)
     order.ended_as = model::run_status::succeeded;
   else if (mem_.state.ending)

@@ -30,12 +30,10 @@ private:
 
   // -- launch.cpp ---------------------------------------------------------------------------------
 
-  status launch(const loop_ptr& loop, std::int64_t iteration, const model::value_map& values,
-                iteration_retry retry);
+  status launch(const loop_ptr& loop, std::int64_t iteration, const run_iterations& request);
   status launch_retried(const run_iterations& x);
   status report_dropped(const run_iterations& x);
-  status relaunch(const loop_ptr& loop, std::int64_t first, std::int64_t last,
-                  iteration_retry retry);
+  status relaunch(const loop_ptr& loop, const run_iterations& request);
   status set_params(run_spec& spec, const loop_ptr& loop) const;
 
   loop_part_memory& mem_;

@@ -62,11 +62,13 @@ struct run_iteration_again {
   std::int64_t iteration = 0;
   /// As the iteration alone knows the loop: its run, and the restart that was asked for.
   loop_spec spec;
+  model::value_map items{}; ///< its `run_spec::loop_items`. Protocol 6
 
   template <class self = run_iteration_again>
   static constexpr auto fields() {
     return field_list(model::field(1, "iteration", &self::iteration),
-                      model::field(2, "spec", &self::spec));
+                      model::field(2, "spec", &self::spec),
+                      model::field(1075, "items", &self::items));
   }
 };
 

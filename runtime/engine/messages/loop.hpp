@@ -3,10 +3,12 @@
 #include "runtime/engine/messages/run_spec.hpp"
 #include "runtime/engine/messages/termination.hpp"
 #include "runtime/engine/messages/traits.hpp"
+#include "runtime/model/blob.hpp"
 
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 /// Messages between a loop step and the parts that run its iterations. Part of `message`
 /// (message.hpp), whose rules apply here.
@@ -33,6 +35,8 @@ struct run_iterations {
   std::int64_t retry_run = 0; ///< with `retry`: the run that they get, and that `spec` is of
   /// Launches nothing: they lie beyond the end of a loop that a new version has shortened.
   bool dropped = false;
+  /// The `run_spec::loop_items` of each iteration; empty without long lists. Protocol 6.
+  std::vector<model::value_map> items{};
 
   template <class self = run_iterations>
   static constexpr auto fields() {
@@ -40,7 +44,7 @@ struct run_iterations {
     return field_list(field(1, "first", &self::first), field(2, "last", &self::last),
                       field(3, "spec", &self::spec), field(4, "values", &self::values),
                       field(60, "retry", &self::retry), field(61, "retry_run", &self::retry_run),
-                      field(62, "dropped", &self::dropped));
+                      field(62, "dropped", &self::dropped), field(1075, "items", &self::items));
   }
 };
 
@@ -98,6 +102,36 @@ struct report_iterations {
   template <class self = report_iterations>
   static constexpr auto fields() {
     return field_list(model::field(1, "unused", &self::unused));
+  }
+};
+
+/// An effect: a foreach step requests bytes of a stored list, and repeats that until it has them.
+struct read_list_bytes {
+  std::int64_t attempt = 0;
+  model::blob_scope reader{}; ///< the instance of the loop, which must have access to the blob
+  model::blob_ref blob{};
+  std::int64_t offset = 0;
+  std::int64_t length = 0;
+};
+
+struct list_bytes_read {
+  static constexpr message_traits traits{.name = "list_bytes_read", .protocol = 6};
+
+  std::int64_t attempt = 0;
+  std::string sha256{};
+  std::int64_t offset = 0;
+  std::string bytes{};
+  std::string problem{};
+  bool is_temporary = false; ///< the problem
+
+  template <class Self = list_bytes_read>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "attempt", &Self::attempt), field(2, "sha256", &Self::sha256),
+                      field(3, "offset", &Self::offset),
+                      field(4, "bytes", &Self::bytes, model::emit::stored_only),
+                      field(5, "problem", &Self::problem),
+                      field(6, "is_temporary", &Self::is_temporary));
   }
 };
 

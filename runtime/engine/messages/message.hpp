@@ -102,7 +102,8 @@ using all_messages = message_list<
   save_checkpoint, release_blob, cache_inputs_read, look_up_cache, cache_looked_up,
   release_cache_key, clear_cache, submit_calls, call_finished, look_up_approvals,
   approvals_looked_up, check_call_turn, extend_bulk_action, feed_backfill, record_uses,
-  publish_deployment, update_queued_runs, move_run, set_alias, record_checks, withdraw_partition>;
+  publish_deployment, update_queued_runs, move_run, set_alias, record_checks, withdraw_partition,
+  list_bytes_read>;
 
 template <class T>
 inline constexpr std::size_t message_index = all_messages::index_of<T>();

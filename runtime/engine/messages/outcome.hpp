@@ -183,7 +183,8 @@ struct end_remote {
 /// Leaves the shard, so it waits for the commit.
 using effect
   = std::variant<launch_job, terminate_job, forget_job, erase_job, call_http, run_pod, end_remote,
-                 confirm_external_id, worker_order, check_deadlines, read_cache_inputs>;
+                 confirm_external_id, worker_order, check_deadlines, read_cache_inputs,
+                 read_list_bytes>;
 
 // -- answers to clients ---------------------------------------------------------------------------
 

@@ -101,7 +101,8 @@ struct loop_spec {
   model::workflow body; ///< id = inline id; steps = body of the loop
   model::param_map
     params; ///< evaluated: the parent's, then the loop step's own, without loop_params
-  model::value_map loop_values; ///< name to array; ranges stay ranges
+  /// Name to array; ranges stay ranges. A long list has its positions here: see `loop_items`.
+  model::value_map loop_values;
   model::initiator initiator;
   std::string correlation_id;
   std::int64_t version_id = 0;
@@ -242,6 +243,8 @@ struct run_spec {
   std::int64_t run_ts = 0;
   /// Iteration of a while: its loop values.
   model::value_map loop_values;
+  /// Iteration of a foreach: its item of each long list. Protocol 6.
+  model::value_map loop_items{};
   /// A subworkflow or template step has started it, the last ancestor of its initiator.
   bool is_child = false;
   /// Child of a step that handed on all parameters: what `workflow_id` and `owner` say, those of
@@ -293,7 +296,7 @@ struct run_spec {
       field(20, "explicit_timeout", &Self::explicit_timeout), field(21, "partial", &Self::partial),
       field(22, "start_steps", &Self::start_steps), field(23, "carried", &Self::carried),
       field(24, "baseline_status", &Self::baseline_status), field(25, "run_ts", &Self::run_ts),
-      field(26, "loop_values", &Self::loop_values),
+      field(26, "loop_values", &Self::loop_values), field(1075, "loop_items", &Self::loop_items),
       field(27, "shown_workflow_id", &Self::shown_workflow_id),
       field(28, "shown_owner", &Self::shown_owner),
       field(29, "tree_concurrency", &Self::tree_concurrency),

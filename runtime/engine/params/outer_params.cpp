@@ -43,8 +43,8 @@ status add_outer_params(model::param_map& own, const step_scope& scope) {
       if (const auto name = params::referenced_param(reference, steps[at].id); name && upstream[at])
         add(reference, scope.upstream(steps[at].id, *name));
   }
-  return params::check_size(own, "step", scope.definition->id,
-                            static_cast<std::size_t>(scope.params_max_chars));
+  return params::check_step_size(own, "step", scope.definition->id,
+                                 static_cast<std::size_t>(scope.params_max_chars));
 }
 
 model::param_map outer_params_of(const model::param_map& own) {

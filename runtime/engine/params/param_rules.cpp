@@ -187,11 +187,6 @@ result<model::param_map> merge_outputs(model::param_map own, const std::string& 
   return params::merge_outputs(std::move(own), *reported, in.definition->id, in.now, rules);
 }
 
-result<model::value_map> loop_values_of(const model::param_map& evaluated,
-                                        const std::string& step_id) {
-  return params::loop_values(evaluated, step_id);
-}
-
 result<std::int64_t> iteration_count(const model::value_map& loop_values, std::int64_t max) {
   // Without any loop parameter the body runs once (spec 01 §6.4, a surprise that clients know).
   if (loop_values.empty())

@@ -85,10 +85,6 @@ model::step_retry retry_of(const model::step& definition, const run_context& run
 result<model::param_map> merge_outputs(model::param_map own, const std::string& outputs_json,
                                        const step_scope& in);
 
-/// Evaluated loop parameters: name to array (spec 02 §6.4). Refuses scalars.
-result<model::value_map> loop_values_of(const model::param_map& evaluated,
-                                        const std::string& step_id);
-
 /// The number of iterations; refuses more than `max`.
 result<std::int64_t> iteration_count(const model::value_map& loop_values, std::int64_t max);
 

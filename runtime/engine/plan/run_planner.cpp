@@ -12,6 +12,7 @@
 #include "runtime/engine/state/earlier_runs.hpp"
 #include "runtime/engine/state/step_failure.hpp"
 #include "runtime/engine/step/loops/foreach.hpp"
+#include "runtime/engine/step/loops/list_copier.hpp"
 #include "runtime/engine/step/loops/while.hpp"
 #include "runtime/engine/step/retry.hpp"
 #include "runtime/engine/step/scope.hpp"
@@ -291,6 +292,12 @@ status run_planner::add_reach(const planned_step& step, const step_memory& attem
 
 status run_planner::describe_foreach(planned_step& step, step_memory& attempt) {
   const auto around = engine_.surroundings_of(attempt.id);
+  attempt.state.list_copies = TUTTI_TRY(initial_list_copies(attempt, *around.rows));
+  // A plan reads no blobs.
+  if (!std::ranges::all_of(attempt.state.list_copies, &list_copy::is_complete)) {
+    step.iterations = TUTTI_TRY(iterations_kept_at_best(attempt, *around.rows));
+    return unit{};
+  }
   std::string discarded;
   auto loop = begin_loop(attempt, around, discarded);
   if (!loop) {
@@ -301,7 +308,7 @@ status run_planner::describe_foreach(planned_step& step, step_memory& attempt) {
   step.iterations = iterations_of_new_attempt(*loop);
   attempt.state.loop = std::move(*loop);
   outcome orders;
-  launch_target(attempt, around, orders);
+  TUTTI_TRY(launch_target(attempt, around, orders));
   const auto found = engine_.follow(std::move(orders.sends));
   return found ? describe_below(step, *found) : found.error();
 }

@@ -455,6 +455,11 @@ inline constexpr std::array all_tables{
              .owner = "signal",
              .key = "signal, kind (1), time (kind t only), dataset, partition",
              .purge = purge_scope::none},
+  table_info{.id = table_id{"#li"},
+             .name = "loop_items",
+             .owner = "step",
+             .key = "workflow, instance, run, step, digest, index of the last item",
+             .purge = purge_scope::run},
 };
 
 /// The ID of a table. An unknown name does not compile.

@@ -11,7 +11,8 @@ model::param_map iteration_params(const loop_spec& loop, const run_spec& run) {
   auto index = run.instance_id - 1;
   auto own = loop.initiator.type == model::initiator_type::while_
                ? params::while_iteration_params(run.loop_values, index, run.create_time)
-               : params::iteration_params(loop.loop_values, index, loop.create_time);
+               : params::iteration_params(loop.loop_values, index, loop.create_time,
+                                          run.loop_items);
   auto all = loop.params;
   for (auto& [name, x] : own) {
     x.origin = origin_in_iteration(loop, name, *x.evaluated_result);

@@ -4,6 +4,7 @@
 #include "runtime/engine/messages/outcome.hpp"
 #include "runtime/engine/rows/codec.hpp"
 #include "runtime/engine/state/driver.hpp"
+#include "runtime/engine/state/loop_axes.hpp"
 #include "runtime/engine/state/run_context.hpp"
 #include "runtime/engine/state/step_calls.hpp"
 
@@ -83,6 +84,8 @@ struct foreach_state {
   std::vector<outcome_group> outcomes{};
   /// The latest run in which the approvals of all iterations had to ask again; 0 = none.
   std::int64_t renewal_run_id = 0;
+  /// The loop params of which each part gets only its own items. Protocol 6.
+  std::vector<std::string> long_lists{};
 
   bool operator==(const foreach_state&) const = default;
 
@@ -102,7 +105,8 @@ struct foreach_state {
       field(31, "last_run", &self::last_run), field(70, "with_errors", &self::with_errors),
       field(71, "failures_max", &self::failures_max), field(760, "outcomes", &self::outcomes),
       field(60, "retries", &self::retries), field(72, "dropping", &self::dropping),
-      field(520, "renewal_run_id", &self::renewal_run_id));
+      field(520, "renewal_run_id", &self::renewal_run_id),
+      field(1075, "long_lists", &self::long_lists));
   }
 };
 
@@ -469,6 +473,7 @@ struct step_state {
   std::string storage_obstacle{};
   std::int64_t timeouts_extended_until = 0; ///< see `extend_timeouts`
   std::optional<step_skip> skip{};
+  std::vector<list_copy> list_copies{}; ///< of a foreach. Protocol 6
   std::optional<cache_state> cache{};
   std::optional<driver_state> driver{};
   std::optional<call_state> call{}; ///< absent until its job asks for another call
@@ -517,7 +522,7 @@ struct step_state {
       field(50, "artifacts", &self::artifacts), field(60, "process", &self::process),
       field(210, "files", &self::files),
       field(211, "awaits_environment", &self::awaits_environment),
-      field(810, "checkpoint", &self::checkpoint),
+      field(810, "checkpoint", &self::checkpoint), field(1075, "list_copies", &self::list_copies),
       field(830, "value_summaries", &self::value_summaries),
       field(230, "traceback", &self::traceback), field(61, "counted", &self::counted),
       field(70, "hook_params", &self::hook_params), field(62, "worker", &self::worker),

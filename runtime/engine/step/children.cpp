@@ -8,6 +8,7 @@
 #include "runtime/engine/step/loops/failures.hpp"
 #include "runtime/engine/step/loops/foreach.hpp"
 #include "runtime/engine/step/loops/foreach_again.hpp"
+#include "runtime/engine/step/loops/list_copier.hpp"
 #include "runtime/engine/step/loops/retry_queue.hpp"
 #include "runtime/engine/step/loops/seed.hpp"
 #include "runtime/engine/step/loops/template_call.hpp"
@@ -44,6 +45,17 @@ std::string not_ended_note(const step_memory& mem) {
   return "Failed to terminate the step " + step + " of the workflow " + run
          + " because [Termination at foreach step " + run + step
          + " is not done and will retry it.]";
+}
+
+void fail_to_start_foreach(step_attempt attempt, const error& why) {
+  attempt.detail(why, "Failed to start foreach workflow step runtime with an error");
+  attempt.fail_for_good(step_status::fatally_failed);
+}
+
+/// A launch fails only if the items cannot be read, which voids the decision.
+void require_launch(step_attempt attempt, const status& launched) {
+  if (!launched)
+    attempt.discard(launched.error());
 }
 
 } // namespace
@@ -92,21 +104,28 @@ void step_processor::refuse_leaves() {
 
 // -- foreach --------------------------------------------------------------------------------------
 
+void step_processor::on(const list_bytes_read& response) {
+  if (const auto ok = list_copier{step_attempt{*this}, mem_.state.list_copies}.on(response); !ok)
+    fail_to_start_foreach(step_attempt{*this}, ok.error());
+}
+
+/// The step's timer calls it again while lists are being copied.
 void step_processor::begin_foreach() {
-  std::string discarded;
-  auto loop = begin_loop(mem_, ctx_, discarded);
-  if (!loop) {
-    detail(loop.error(), "Failed to start foreach workflow step runtime with an error");
-    fail_for_good(step_status::fatally_failed);
+  const auto has_items = list_copier{step_attempt{*this}, mem_.state.list_copies}.advance();
+  if (has_items && !*has_items)
     return;
-  }
+  std::string discarded;
+  auto loop = has_items ? begin_loop(mem_, ctx_, discarded) : has_items.error();
+  if (!loop)
+    return fail_to_start_foreach(step_attempt{*this}, loop.error());
   if (!discarded.empty())
     note(model::log_level::info, std::move(discarded));
   mem_.state.loop = std::move(*loop);
   move(step_status::running);
-  arm_timeout();
-  launch_target(mem_, ctx_, out_);
-  launch_iterations(mem_, ctx_, out_);
+  if (mem_.state.list_copies.empty())
+    arm_timeout();
+  require_launch(step_attempt{*this}, launch_target(mem_, ctx_, out_));
+  require_launch(step_attempt{*this}, launch_iterations(mem_, ctx_, out_));
   ask_for_dropped(mem_, ctx_, out_);
   if (loop_is_over(mem_))
     finish_foreach();
@@ -135,7 +154,7 @@ void step_processor::on_foreach_iterations(const iterations_ended& x) {
          "An iteration failed, so the others are being stopped (FAIL_IMMEDIATELY)");
     terminate_loop(mem_, {stop_kind::kill, "maestro", true, "An iteration has failed."}, out_);
   }
-  launch_iterations(mem_, ctx_, out_);
+  require_launch(step_attempt{*this}, launch_iterations(mem_, ctx_, out_));
   if (!loop_is_over(mem_)) {
     if (is_watched && iteration_outcomes(loop) != outcomes_before)
       send(run_of(mem_.id),
@@ -163,10 +182,10 @@ void step_processor::on(const restart_iteration& x) {
     loop.last_run = std::max(loop.inline_run, loop.last_run) + 1;
     queue_retries(loop, x.restart, loop.last_run);
   } else {
-    launch_again(mem_, std::move(below), ctx_, out_);
+    require_launch(step_attempt{*this}, launch_again(mem_, std::move(below), ctx_, out_));
   }
   // Its failure may have been all that kept others from beginning.
-  launch_iterations(mem_, ctx_, out_);
+  require_launch(step_attempt{*this}, launch_iterations(mem_, ctx_, out_));
   auto event = model::log_event(ctx_.now, model::log_level::info, restart_note(x.caller));
   note(event.level, event.message + what);
   auto& run = mem_.run->spec;

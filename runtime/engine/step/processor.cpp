@@ -160,7 +160,7 @@ std::optional<outcome> decide_without_step(const entity_id& id, const message& w
   if (what.is<child_news>() || what.is<values_told>() || what.is<iterations_ended>()
       || what.is<call_finished>() || what.is<past_step_checked>())
     return outcome{};
-  if (what.is<cache_inputs_read>() || what.is<cache_looked_up>())
+  if (what.is<cache_inputs_read>() || what.is<cache_looked_up>() || what.is<list_bytes_read>())
     return outcome{};
   if (const auto* check = what.get_if<check_call_turn>()) {
     outcome out;

@@ -33,6 +33,7 @@ public:
   void on(const timer_fired& x);
   void on(const iterations_ended& x);
   void on(const restart_iteration& x);
+  void on(const list_bytes_read& response);
   void on(const child_news& x);
   void on(const ask_values& x);
   void on(const values_told& x);

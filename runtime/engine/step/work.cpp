@@ -50,6 +50,8 @@ void step_processor::on_wake() {
     return;
   mem_.state.wake_due = 0;
   changed_ = true;
+  if (!mem_.state.list_copies.empty())
+    return begin_foreach();
   executors().on_timer();
 }
 

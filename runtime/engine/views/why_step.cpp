@@ -307,6 +307,11 @@ private:
       out.waits_for = "iterations";
       out.message = loop_text(*attempt.loop);
       add_waits(out, *attempt.loop);
+    } else if (!attempt.list_copies.empty()) {
+      out.waits_for = "blob_store";
+      out.message = "reading the items of the loop from the blob store";
+      for (const auto& copy : attempt.list_copies)
+        out.message += copy.obstacle.empty() ? "" : ": " + copy.obstacle;
     } else {
       waiting_for_job(out, from_, view_, at, attempt);
     }

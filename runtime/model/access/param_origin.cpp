@@ -1,5 +1,6 @@
 #include "runtime/model/access/param_origin.hpp"
 
+#include "runtime/base/stored_list_format.hpp"
 #include "runtime/base/text.hpp"
 
 #include <algorithm>
@@ -58,6 +59,9 @@ bool contains_as_part(std::string_view text, std::string_view part) {
 }
 
 bool repeats_input(std::span<const std::string> reported, const value& input) {
+  // The items of a long list are not at hand, so any of them may.
+  if (reported.front().starts_with(paged_list_prefix))
+    return true;
   if (const auto* text = input.as<std::string>())
     return !text->empty() && std::ranges::any_of(reported, [&](const auto& x) {
       return x == *text || (contains_as_part(x, *text) && is_plain_word(x));

@@ -356,10 +356,10 @@ TEST_CASE("a loop with large params does not send them to all its shards in one 
   loop.total = loop.limit = 1000;
   const engine::engine_options options;
   engine::outcome first;
-  engine::launch_iterations(step, {1, {}, &options}, first);
+  REQUIRE(engine::launch_iterations(step, {1, {}, &options}, first));
   CHECK(first.sends.size() == 8);
   engine::outcome second;
-  engine::launch_iterations(step, {1, {}, &options}, second);
+  REQUIRE(engine::launch_iterations(step, {1, {}, &options}, second));
   CHECK(loop.next == 1000);
 }
 

@@ -10,6 +10,7 @@
 #include "runtime/engine/state/step_failure.hpp"
 #include "runtime/engine/step/loops/concurrency.hpp"
 #include "runtime/engine/step/loops/failures.hpp"
+#include "runtime/engine/step/loops/long_lists.hpp"
 #include "runtime/engine/step/loops/retry_queue.hpp"
 #include "runtime/engine/step/loops/seed.hpp"
 #include "runtime/model/failure_limit.hpp"
@@ -24,8 +25,7 @@ namespace tutti::engine {
 loop_spec spec_of_foreach(const step_memory& mem, const surroundings& ctx) {
   auto& loop = *mem.state.loop;
   auto spec = make_loop_spec(mem, loop.inline_id, loop.inline_run, loop.target, ctx.now);
-  static const model::param_map none;
-  if (auto values = loop_values_of(mem.params ? *mem.params : none, mem.id.step_id))
+  if (auto values = shared_loop_values(mem, loop.long_lists))
     spec.loop_values = std::move(*values);
   spec.ancestor_iterations = loop.ancestor_iterations;
   bind_approvals(spec, mem);
@@ -115,8 +115,8 @@ status keep_ended(foreach_state& loop, foreach_state before, std::int64_t target
 }
 
 /// Takes over what an earlier attempt has done with the same inputs.
-status continue_foreach(foreach_state& loop, const step_memory& mem, const model::value_map& values,
-                        const surroundings& ctx, std::string& note) {
+status continue_foreach(foreach_state& loop, const step_memory& mem, const surroundings& ctx,
+                        std::string& note) {
   const auto& reader = *ctx.rows;
   auto before = loop_before(mem, reader, [](auto& x) { return x.loop.has_value(); });
   if (!before)
@@ -135,7 +135,7 @@ status continue_foreach(foreach_state& loop, const step_memory& mem, const model
   note = std::move(*reason);
   if (!note.empty())
     return unit{};
-  auto changed = forget_changed_iterations(mem, values, **before, reader);
+  auto changed = forget_changed_iterations(mem, loop.total, **before, reader);
   if (!changed)
     return changed.error();
   if (!changed->empty())
@@ -164,19 +164,19 @@ status continue_foreach(foreach_state& loop, const step_memory& mem, const model
   return unit{};
 }
 
-/// Iterations of one chunk, `first..last`.
-void order_iterations(step_memory& mem, std::int64_t first, std::int64_t last,
-                      const surroundings& ctx, outcome& out) {
+/// Iterations of one chunk, from `first` to at most `last`. Returns their number.
+result<std::int64_t> order_iterations(step_memory& mem, std::int64_t first, std::int64_t last,
+                                      const surroundings& ctx, outcome& out) {
   auto& loop = *mem.state.loop;
   auto chunk = (first - 1) / chunk_size;
   auto to = loop_part_entity(loop.inline_id, chunk, loop.inline_run);
-  run_iterations order;
-  order.first = first;
-  order.last = last;
+  auto order = TUTTI_TRY(request_with_items(mem, first, last, ctx));
+  last = order.last;
   if (seed(loop.seeded, shard_of(to, ctx.options->shards)))
     order.spec = spec_of_foreach(mem, ctx);
   send(out, std::move(to), std::move(order));
   mark_running(loop, first, last);
+  return last - first + 1;
 }
 
 } // namespace
@@ -216,10 +216,8 @@ result<foreach_state> begin_loop(const step_memory& mem, const surroundings& ctx
     return error{ec::bad_request, "foreach step " + to_string(mem.id) + " would nest "
                                     + std::to_string(depth) + " levels deep; the limit is "
                                     + std::to_string(ctx.options->depth_max)};
-  static const model::param_map none;
-  auto values
-    = loop_values_of(mem.params ? *mem.params : none,
-                     model::step_identity(mem.id.step_id, mem.state.attempt, mem.state.step_uuid));
+  auto long_lists = find_long_lists(mem, ctx);
+  auto values = shared_loop_values(mem, long_lists);
   if (!values)
     return values.error();
   auto total = iteration_count(*values, ctx.options->foreach_iterations_max);
@@ -241,37 +239,41 @@ result<foreach_state> begin_loop(const step_memory& mem, const surroundings& ctx
     return number.error();
   loop.inline_run = *number;
   loop.total = *total;
+  loop.long_lists = std::move(long_lists);
   loop.strict = definition.strict_ordering.value_or(false);
   loop.limit = concurrency_limit(definition, run, *ctx.options);
   if (definition.max_failures)
     loop.failures_max = model::failure_limit(*definition.max_failures, loop.total).value_or(1);
-  if (auto ok = continue_foreach(loop, mem, *values, ctx, note); !ok)
+  if (auto ok = continue_foreach(loop, mem, ctx, note); !ok)
     return ok.error();
   return loop;
 }
 
-void launch_target(step_memory& mem, const surroundings& ctx, outcome& out) {
+status launch_target(step_memory& mem, const surroundings& ctx, outcome& out) {
   auto target = mem.state.loop->target;
   if (target == 0)
-    return;
+    return unit{};
   mem.state.loop->with_errors.remove(target);
   tell_part(mem, 0, ctx, out);
-  order_iterations(mem, target, target, ctx, out);
+  TUTTI_TRY(order_iterations(mem, target, target, ctx, out));
+  return unit{};
 }
 
-void launch_iterations(step_memory& mem, const surroundings& ctx, outcome& out) {
+status launch_iterations(step_memory& mem, const surroundings& ctx, outcome& out) {
   auto& loop = *mem.state.loop;
-  if (mem.state.ending || (loop.retries && !launch_retries(mem, ctx, out))
-      || failure_limit_reached(loop))
-    return;
+  if (mem.state.ending)
+    return unit{};
+  const auto has_capacity = TUTTI_TRY(loop.retries ? launch_retries(mem, ctx, out) : true);
+  if (!has_capacity || failure_limit_reached(loop))
+    return unit{};
   if (loop.ancestor_iterations > 0)
     tell_part(mem, 0, ctx, out);
-  // The first order to each shard carries the loop's params, and all orders must fit into one entry
-  // of the log. Those that are left over follow with the next report.
-  constexpr std::size_t specs_bytes_max = std::size_t{24} << 20U;
-  std::size_t spec_bytes = 0;
-  std::size_t specs = 0;
-  for (auto slots = free_slots(loop); slots > 0 && (specs + 1) * spec_bytes <= specs_bytes_max;) {
+  // Orders carry items, the first to each shard also the loop's params, and all must fit into one
+  // entry of the log. Those that are left over follow with the next report.
+  constexpr std::size_t orders_bytes_max = std::size_t{24} << 20U;
+  std::size_t bytes = 0;
+  std::size_t largest = 0;
+  for (auto slots = free_slots(loop); slots > 0 && bytes + largest <= orders_bytes_max;) {
     // Kept iterations of earlier runs are passed over.
     loop.next = std::min(next_free(loop, loop.next + 1) - 1, loop.total);
     if (loop.next == loop.total)
@@ -279,14 +281,19 @@ void launch_iterations(step_memory& mem, const surroundings& ctx, outcome& out) 
     auto kept = next_kept(loop, loop.next + 1);
     auto until = kept == 0 ? loop.total : std::min(kept - 1, loop.total);
     auto n = std::min({slots, until - loop.next, chunk_size - loop.next % chunk_size});
-    order_iterations(mem, loop.next + 1, loop.next + n, ctx, out);
+    n = TUTTI_TRY(order_iterations(mem, loop.next + 1, loop.next + n, ctx, out));
     loop.next += n;
     slots -= n;
-    const auto& order = out.sends.back();
-    if (slots > 0 && loop.next < loop.total && order.what->get<run_iterations>().spec
-        && specs++ == 0)
-      spec_bytes = encode_envelope(order).size();
+    const auto& order = out.sends.back().what->get<run_iterations>();
+    if (slots == 0 || loop.next == loop.total || (!order.spec && order.items.empty()))
+      continue;
+    // Without items, all orders with the loop's params have the same size.
+    const auto size = largest != 0 && order.items.empty() ? largest
+                                                          : encode_envelope(out.sends.back()).size();
+    bytes += size;
+    largest = std::max(largest, size);
   }
+  return unit{};
 }
 
 void count_iterations(foreach_state& loop, const iterations_ended& report) {

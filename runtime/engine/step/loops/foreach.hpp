@@ -9,14 +9,15 @@ namespace tutti::engine {
 /// Prepares the loop: counts iterations, names the inline workflow, finds the limit.
 /// Errors: bad_request (no array, too many iterations): the step fails fatally.
 /// `note` gets a sentence for the timeline if work of earlier runs is not kept.
+/// @pre the `list_copies` of the attempt are complete
 result<foreach_state> begin_loop(const step_memory& memory, const surroundings& around,
                                  std::string& note);
 
 /// Orders the iteration that a restart asks for, if it does; once, before any other.
-void launch_target(step_memory& memory, const surroundings& around, outcome& out);
+status launch_target(step_memory& memory, const surroundings& around, outcome& out);
 
 /// Orders as many iterations as the window has room for.
-void launch_iterations(step_memory& memory, const surroundings& around, outcome& out);
+status launch_iterations(step_memory& memory, const surroundings& around, outcome& out);
 
 /// Counts iterations that ended. Bits that were not running are ignored: a report counts once.
 void count_iterations(foreach_state& loop, const iterations_ended& report);

@@ -2,6 +2,7 @@
 
 #include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/step/loops/foreach.hpp"
+#include "runtime/engine/step/loops/long_lists.hpp"
 #include "runtime/engine/step/loops/seed.hpp"
 
 #include <algorithm>
@@ -33,17 +34,21 @@ std::optional<error> refuse_again(const step_memory& mem, const restart_below& b
   return std::nullopt;
 }
 
-void launch_again(step_memory& mem, restart_below below, const surroundings& around, outcome& out) {
+status launch_again(step_memory& mem, restart_below below, const surroundings& around,
+                    outcome& out) {
   auto& loop = *mem.state.loop;
   auto iteration = target_of(below);
   // It succeeded, and only what is incomplete was asked for.
   if (loop.succeeded.contains(iteration)
       && policy_at_end(*below.restart) == model::run_policy::restart_from_incomplete)
-    return;
+    return unit{};
   forget_end(loop, iteration);
   loop.again.add(iteration);
   loop.last_run = std::max(loop.inline_run, loop.last_run) + 1;
   run_iteration_again order{iteration, spec_of_foreach(mem, around)};
+  auto request = TUTTI_TRY(request_with_items(mem, iteration, iteration, around));
+  if (!request.items.empty())
+    order.items = std::move(request.items.front());
   order.spec.inline_run = loop.last_run;
   order.spec.counted_in = loop.inline_run;
   order.spec.ancestor_iterations = std::max({loop.ancestor_iterations, loop.next, iteration});
@@ -53,6 +58,7 @@ void launch_again(step_memory& mem, restart_below below, const surroundings& aro
   tell_part(mem, chunk, around, out);
   send(out, loop_part_entity(loop.inline_id, chunk, loop.inline_run), std::move(order));
   mark_running(loop, iteration, iteration);
+  return unit{};
 }
 
 } // namespace tutti::engine

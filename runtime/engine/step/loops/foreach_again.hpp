@@ -15,7 +15,7 @@ std::optional<error> refuse_again(const step_memory& memory, const restart_below
 
 /// Begins it again in a run of its own, whatever the limit of the loop is.
 /// @pre it was not refused
-void launch_again(step_memory& memory, restart_below below, const surroundings& around,
-                  outcome& out);
+status launch_again(step_memory& memory, restart_below below, const surroundings& around,
+                    outcome& out);
 
 } // namespace tutti::engine

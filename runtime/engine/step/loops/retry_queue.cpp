@@ -3,6 +3,7 @@
 #include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/messages/interval_algebra.hpp"
 #include "runtime/engine/step/loops/foreach.hpp"
+#include "runtime/engine/step/loops/long_lists.hpp"
 #include "runtime/engine/step/loops/seed.hpp"
 
 #include <algorithm>
@@ -19,17 +20,16 @@ iteration_retry retry_kind_of(const model::restart_config& restart) {
                                            : iteration_retry::failed_steps;
 }
 
-/// Iterations of one chunk, `first..last`.
-void order_retries(step_memory& mem, std::int64_t first, std::int64_t last, const surroundings& ctx,
-                   outcome& out) {
+/// Iterations of one chunk, from `first` to at most `last`. Returns their number.
+result<std::int64_t> order_retries(step_memory& mem, std::int64_t first, std::int64_t last,
+                                   const surroundings& ctx, outcome& out) {
   auto& loop = *mem.state.loop;
   auto& queue = *loop.retries;
   const auto chunk = (first - 1) / chunk_size;
   tell_part(mem, chunk, ctx, out);
   auto to = loop_part_entity(loop.inline_id, chunk, loop.inline_run);
-  run_iterations order;
-  order.first = first;
-  order.last = last;
+  auto order = TUTTI_TRY(request_with_items(mem, first, last, ctx));
+  last = order.last;
   order.retry = queue.kind;
   order.retry_run = queue.run;
   if (queue.run != loop.inline_run && seed(queue.seeded, shard_of(to, ctx.options->shards))) {
@@ -45,6 +45,7 @@ void order_retries(step_memory& mem, std::int64_t first, std::int64_t last, cons
     forget_end(loop, i);
   loop.again.add(first, last);
   mark_running(loop, first, last);
+  return last - first + 1;
 }
 
 } // namespace
@@ -79,7 +80,7 @@ void queue_retries(foreach_state& loop, const model::restart_config& restart, st
     = retry_queue{.waiting = std::move(waiting), .run = run, .kind = retry_kind_of(restart)};
 }
 
-bool launch_retries(step_memory& mem, const surroundings& ctx, outcome& out) {
+result<bool> launch_retries(step_memory& mem, const surroundings& ctx, outcome& out) {
   auto& loop = *mem.state.loop;
   const auto& waiting = loop.retries->waiting;
   tell_part(mem, 0, ctx, out);
@@ -88,8 +89,7 @@ bool launch_retries(step_memory& mem, const surroundings& ctx, outcome& out) {
     const auto [first, end] = waiting.intervals().front();
     const auto count = std::min({slots, end - first + 1, chunk_size - (first - 1) % chunk_size});
     const auto sent = out.sends.size();
-    order_retries(mem, first, first + count - 1, ctx, out);
-    slots -= count;
+    slots -= TUTTI_TRY(order_retries(mem, first, first + count - 1, ctx, out));
     for (auto i = sent; i < out.sends.size(); ++i)
       bytes += encode_envelope(out.sends[i]).size();
     if (bytes > retry_orders_bytes_max)

@@ -18,6 +18,6 @@ void queue_retries(foreach_state& loop, const model::restart_config& restart, st
 
 /// Orders as many as the concurrency has room for, however many others have failed.
 /// False if it has ordered so many bytes that nothing else should follow in this decision.
-bool launch_retries(step_memory& mem, const surroundings& ctx, outcome& out);
+result<bool> launch_retries(step_memory& mem, const surroundings& ctx, outcome& out);
 
 } // namespace tutti::engine

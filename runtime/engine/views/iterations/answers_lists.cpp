@@ -169,7 +169,7 @@ result<iteration_page> choose_page(const shard_reader& from, const loop_snapshot
     .skipped = skip, .numbers = std::move(numbers), .start_cursor = skip + 1, .end_cursor = end};
 }
 
-json::object cause_json(const cause& x, const std::vector<axis>& axes) {
+json::object cause_json(const cause& x, const model::value_map& common) {
   json::array ranges;
   for (const auto& [first, last] : x.members.intervals())
     if (ranges.size() < ranges_per_cause_max)
@@ -181,7 +181,7 @@ json::object cause_json(const cause& x, const std::vector<axis>& axes) {
           {"example", x.note.message},
           {"step_id", x.note.step_id},
           {"place", x.note.step_id},
-          {"common_params", scalars_json(common_params(axes, x.members))},
+          {"common_params", scalars_json(common)},
           {"first", x.members.next_inside(1)},
           {"last", x.members.intervals().back().second},
           {"first_time", x.note.first_time},
@@ -230,7 +230,8 @@ views::json_result failures_json(const shard_reader& from, const loop_snapshot& 
     if (std::ssize(groups) == count)
       break;
     auto samples = TUTTI_TRY(describer.describe(set_members(x.members, 0, samples_per_cause)));
-    auto group = cause_json(x, axes);
+    const auto common = TUTTI_TRY(common_params(axes, x.members));
+    auto group = cause_json(x, common);
     const auto* step = samples.front().as_object().if_contains("failed_step");
     if (step != nullptr && groups.size() < places_max)
       if (const auto place = find_place({std::string{step->at("workflow_id").as_string()},

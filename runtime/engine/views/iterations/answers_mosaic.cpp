@@ -14,6 +14,8 @@ namespace json = boost::json;
 namespace {
 
 constexpr std::int64_t axis_labels_max = 2'000;
+/// Each of these labels costs a read.
+constexpr std::int64_t paged_axis_labels_max = 50;
 constexpr std::size_t axis_label_bytes_max = 64;
 
 /// Two iterations share a byte; the first has the high half.
@@ -35,12 +37,16 @@ std::string packed_statuses(const loop_snapshot& loop) {
 }
 
 /// A long list is labelled at every `values_step`-th value.
-json::object axis_json(const axis& x) {
-  const auto step = std::max<std::int64_t>(1, (x.size + axis_labels_max - 1) / axis_labels_max);
+result<json::object> axis_json(const axis& x) {
+  const auto labels = x.pages ? paged_axis_labels_max : axis_labels_max;
+  const auto step = std::max<std::int64_t>(1, (x.size + labels - 1) / labels);
   json::array values;
-  for (std::int64_t i = 0; i < x.size; i += step)
-    values.emplace_back(scalar_text(x.value_at(i)).substr(0, axis_label_bytes_max));
-  return {{"name", x.name}, {"size", x.size}, {"values", std::move(values)}, {"values_step", step}};
+  for (std::int64_t i = 0; i < x.size; i += step) {
+    const auto value = TUTTI_TRY(x.value_at(i));
+    values.emplace_back(scalar_text(value).substr(0, axis_label_bytes_max));
+  }
+  return json::object{
+    {"name", x.name}, {"size", x.size}, {"values", std::move(values)}, {"values_step", step}};
 }
 
 using code_histogram = std::array<std::int64_t, 256>;
@@ -90,7 +96,7 @@ views::json_result status_json(const shard_reader& from, loop_snapshot loop) {
   std::int64_t cells = 1;
   for (const auto& x : axes)
     if (loop.total == 0 || x.stride == cells) {
-      lists.push_back(axis_json(x));
+      lists.push_back(TUTTI_TRY(axis_json(x)));
       cells = x.stride * x.size;
     }
   out["counts"] = counts_json(loop.statuses);

@@ -5,7 +5,6 @@
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/views/iterations/iteration_rows.hpp"
-#include "runtime/params/iterations.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -14,49 +13,30 @@
 
 namespace tutti::engine::iterations {
 
-model::value axis::value_at(std::int64_t index) const {
-  return params::element(values, static_cast<std::uint64_t>(index));
-}
-
 result<std::vector<axis>> read_axes(const shard_reader& from, const loop_snapshot& loop) {
-  std::vector<axis> out;
   if (!loop.attempt.loop)
-    return out;
-  const auto own = TUTTI_TRY(read_row<model::param_map>(
+    return std::vector<axis>{};
+  auto own = TUTTI_TRY(read_row<model::param_map>(
     from.of(loop.step), rows::step_params(loop.step, loop.attempt.attempt)));
   if (!own)
     return error{ec::not_found,
                  "the params of step " + to_string(loop.step) + " have been deleted"};
-  auto lists = TUTTI_TRY(params::loop_values(*own, loop.step.step_id));
-  std::int64_t stride = loop.total == 0 ? 0 : 1;
-  const auto in_rows = params::has_rows_marker(lists);
-  for (auto& [name, values] : lists) {
-    if (params::is_rows_marker(name, values))
-      continue;
-    const auto size = static_cast<std::int64_t>(params::array_length(values).value_or(0));
-    out.push_back({.name = name, .values = std::move(values), .size = size, .stride = stride});
-    stride *= in_rows ? 1 : size;
-  }
-  return out;
+  return loop_axes(std::make_shared<const model::param_map>(std::move(*own)),
+                   loop.attempt.list_copies, loop.step, from.of(loop.step));
 }
 
-model::value_map params_at(const std::vector<axis>& axes, std::int64_t iteration) {
-  model::value_map out;
-  for (const auto& x : axes)
-    out.append(x.name, x.value_at((iteration - 1) / x.stride % x.size));
-  return out;
-}
-
-model::value_map common_params(const std::vector<axis>& axes, const interval_set& which) {
+result<model::value_map> common_params(const std::vector<axis>& axes, const interval_set& which) {
   model::value_map out;
   for (const auto& x : axes) {
-    const auto index = (which.next_inside(1) - 1) / x.stride % x.size;
+    const auto index = x.index_of(which.next_inside(1));
     const auto has_it = [&](const interval_set::interval& span) {
       const auto block = (span.first - 1) / x.stride;
       return x.size == 1 || (block == (span.second - 1) / x.stride && block % x.size == index);
     };
-    if (!which.empty() && std::all_of(which.intervals().begin(), which.intervals().end(), has_it))
-      out.append(x.name, x.value_at(index));
+    if (which.empty() || !std::all_of(which.intervals().begin(), which.intervals().end(), has_it))
+      continue;
+    auto value = TUTTI_TRY(x.value_at(index));
+    out.append(x.name, std::move(value));
   }
   return out;
 }
@@ -140,13 +120,13 @@ result<interval_set> matching_term(const shard_reader& from, const loop_snapshot
 
 } // namespace
 
-interval_set with_value(const axis& param, std::string_view text, std::int64_t total) {
-  const auto* numbers = param.values.as<model::int_seq>();
+result<interval_set> with_value(const axis& param, std::string_view text, std::int64_t total) {
+  const auto* numbers = param.numbers();
   const auto number = number_in<std::int64_t>(text);
   std::vector<std::int64_t> indexes;
   for (std::int64_t i = 0; i < param.size && total > 0; ++i)
     if (numbers != nullptr ? number == (*numbers)[static_cast<std::uint64_t>(i)]
-                           : reads_as(param.value_at(i), text))
+                           : reads_as(TUTTI_TRY(param.value_at(i)), text))
       indexes.push_back(i);
   interval_set out;
   for (std::int64_t base = 0; base < total; base += param.stride * param.size)
@@ -183,13 +163,15 @@ result<interval_set> matching(const shard_reader& from, const loop_snapshot& loo
 
 bool params_are_names(const std::vector<axis>& axes) {
   for (const auto& x : axes) {
-    const auto* numbers = x.values.as<model::int_seq>();
+    if (x.pages)
+      return false;
+    const auto* numbers = x.numbers();
     // A range repeats a value only if its step is 0.
     const auto size = numbers != nullptr && numbers->compact() ? std::min<std::int64_t>(x.size, 2)
                                                                : x.size;
     std::unordered_set<std::string> seen;
     for (std::int64_t i = 0; i < size; ++i)
-      if (!seen.insert(scalar_text(x.value_at(i))).second)
+      if (!seen.insert(scalar_text(*x.value_at(i))).second)
         return false;
   }
   return !axes.empty();

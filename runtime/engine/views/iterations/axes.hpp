@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/state/loop_axes.hpp"
 #include "runtime/engine/views/iterations/loop_snapshot.hpp"
 
 #include <string>
@@ -9,26 +10,16 @@
 /// From numbers of iterations to their loop params and back. For a foreach this is arithmetic.
 namespace tutti::engine::iterations {
 
-/// One loop param of a foreach.
-struct axis {
-  std::string name;
-  model::value values;
-  std::int64_t size = 0;
-  std::int64_t stride = 1; ///< iterations in a row that have the same value
-
-  model::value value_at(std::int64_t index) const;
-};
+using axis = loop_axis;
 
 /// Empty for a while.
 result<std::vector<axis>> read_axes(const shard_reader& from, const loop_snapshot& loop);
 
-model::value_map params_at(const std::vector<axis>& axes, std::int64_t iteration);
-
 /// The params that have one value in all of `which`.
-model::value_map common_params(const std::vector<axis>& axes, const interval_set& which);
+result<model::value_map> common_params(const std::vector<axis>& axes, const interval_set& which);
 
 /// The iterations whose param has this value. Numbers are compared as numbers.
-interval_set with_value(const axis& param, std::string_view text, std::int64_t total);
+result<interval_set> with_value(const axis& param, std::string_view text, std::int64_t total);
 
 /// The iterations that fit `store=318,sku=1042`, or the one with the number `7`. A param that is
 /// named twice may have either value. A value may stand in double quotes.
@@ -36,6 +27,7 @@ result<interval_set> matching(const shard_reader& from, const loop_snapshot& loo
                               const std::vector<axis>& axes, std::string_view where);
 
 /// Whether params tell the iterations apart: it is a foreach, and no list has a value twice.
+/// False for a list in pages, which is not read for this.
 bool params_are_names(const std::vector<axis>& axes);
 
 /// The params in the form that `matching` reads, or the number where they are long or have

@@ -38,7 +38,7 @@ public:
 
   status enter_loop(const loop_snapshot& loop, walk_position at) {
     const auto axes = TUTTI_TRY(read_axes(from_, loop));
-    const auto which = wanted_in(loop, axes, at);
+    const auto which = TUTTI_TRY(wanted_in(loop, axes, at));
     const auto count = std::min(which.count(), walked_iterations_max + 1);
     auto numbers = set_members(which, asked_.backwards ? which.count() - count : 0, count);
     if (asked_.backwards)
@@ -46,7 +46,8 @@ public:
     at.path.push_back(0);
     for (auto i = numbers.begin(); i != numbers.end() && !over_; ++i) {
       at.path.back() = *i;
-      for (const auto& [name, value] : params_at(axes, *i))
+      const auto values = TUTTI_TRY(params_at(axes, *i));
+      for (const auto& [name, value] : values)
         at.params.set(name, scalar_text(value));
       TUTTI_TRY(enter_iteration(loop, at));
       if (!over_ && --left_ <= 0) {
@@ -60,19 +61,19 @@ public:
   const std::optional<iteration_path>& resume() const { return resume_; }
 
 private:
-  interval_set wanted_in(const loop_snapshot& loop, const std::vector<axis>& axes,
-                         walk_position& at) const {
+  result<interval_set> wanted_in(const loop_snapshot& loop, const std::vector<axis>& axes,
+                                 walk_position& at) const {
     const auto depth = at.path.size();
     auto out = loop.statuses.between(code::succeeded, code::failed);
     if (asked_.candidates)
       out = set_intersection(out, asked_.candidates(loop, depth));
     for (const auto& x : axes)
       if (const auto* text = asked_.loop_params.find(x.name)) {
-        out = set_intersection(out, with_value(x, *text, loop.total));
+        out = set_intersection(out, TUTTI_TRY(with_value(x, *text, loop.total)));
         at.matched.push_back(x.name);
       }
     if (depth + 1 == step_.step_ids.size() && at.matched.size() < asked_.loop_params.size())
-      return {};
+      return interval_set{};
     const auto& behind = asked_.behind;
     if (depth >= behind.size() || !std::equal(at.path.begin(), at.path.end(), behind.begin()))
       return out;

@@ -62,9 +62,10 @@ public:
     // The rows of an unfinished foreach iteration may be from before a restart.
     const auto spec = TUTTI_TRY(is_finished || loop_.attempt.repeat ? latest_spec(reader, iteration)
                                                                     : std::optional<run_spec>{});
+    const auto values = TUTTI_TRY(loop_params(iteration, spec));
     json::object out{{"iteration", iteration},
                      {"status", code_names[static_cast<std::size_t>(loop_.statuses.of(iteration))]},
-                     {"loop_params", plain_values_json(loop_params(iteration, spec))},
+                     {"loop_params", plain_values_json(values)},
                      {"workflow_id", loop_.inline_id},
                      {"workflow_instance_id", iteration}};
     json::object steps;
@@ -87,10 +88,10 @@ private:
                                    rows::run_spec(loop_.inline_id, iteration, loop_.last_run + 1));
   }
 
-  model::value_map loop_params(std::int64_t iteration, const std::optional<run_spec>& spec) const {
+  result<model::value_map> loop_params(std::int64_t iteration, const std::optional<run_spec>& spec) const {
     if (loop_.attempt.repeat)
       return spec ? spec->loop_values : model::value_map{};
-    auto values = params_at(axes_, iteration);
+    auto values = TUTTI_TRY(params_at(axes_, iteration));
     // A restart of the iteration may have overridden a value.
     for (auto& [name, value] : values)
       if (const auto* given = spec ? spec->params.find(name) : nullptr;

@@ -1,5 +1,6 @@
 #include "runtime/engine/views/values/description.hpp"
 
+#include "runtime/base/stored_list_format.hpp"
 #include "runtime/engine/job/reported_failure.hpp"
 #include "runtime/engine/views/files.hpp"
 #include "runtime/model/json.hpp"
@@ -17,8 +18,6 @@ namespace json = boost::json;
 
 constexpr std::size_t text_bytes_max = 2000;
 constexpr std::size_t downloads_max = 24;
-/// Precedes the reference to a blob with the JSON of a large value.
-constexpr std::string_view spilled_prefix = "tutti-blob:";
 
 /// A schema is `KIND`, or `[KIND, ARGUMENTS, FIELD_NAMES, CLASS]`.
 std::string annotation_of(const json::value& schema) {
@@ -126,7 +125,7 @@ json::object describe_param(const std::string& name, const json::value& value,
     out["type"] = type;
   const auto raw = string_in(value);
   const auto tree = json_in(
-    raw.starts_with(spilled_prefix) ? json::value(raw.substr(spilled_prefix.size())) : value);
+    raw.starts_with(stored_value_prefix) ? json::value(raw.substr(stored_value_prefix.size())) : value);
   json::array downloads;
   add_downloads(name, tree.is_structured() ? tree : value, downloads);
   // In a plan, a string of any type but `str` has the JSON of the value, or a date.

@@ -1,6 +1,7 @@
-#include "actors/node/cache/cache_input_reader.hpp"
+#include "actors/node/inputs/step_input_reader.hpp"
 
 #include "actors/executors/files/environment_builder.hpp"
+#include "actors/executors/files/file_transfer.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/node_reads.hpp"
 #include "actors/security/authorization/checks.hpp"
@@ -9,6 +10,7 @@
 #include "actors/security/secrets/secret_store.hpp"
 #include "runtime/engine/job/input_digest.hpp"
 #include "runtime/engine/views/across_runs/cache_entries.hpp"
+#include "runtime/engine/views/instance_tree.hpp"
 #include "runtime/model/environments/classes.hpp"
 
 #include <fmt/format.h>
@@ -82,10 +84,35 @@ std::string default_interpreters(const std::string& python_option) {
   return other == own ? own : own + " " + other;
 }
 
+/// A reference is only a string, so a loop gets no more access than a step token of its instance.
+result<std::string> read_list_range(const node& owner, const engine::read_list_bytes& range) {
+  const auto scope = range.blob.scope();
+  if (owner.login_required() && scope != range.reader) {
+    const auto is_shared = read_shards(owner, [&](const engine::shard_reader& rows) {
+      return engine::views::shares_blobs(rows, scope, range.reader);
+    });
+    TUTTI_TRY(is_shared);
+    if (!*is_shared)
+      return error{ec::forbidden, "this run cannot read the values of " + model::to_string(scope)};
+  }
+  const auto blobs = owner.blobs();
+  if (!blobs)
+    return error{ec::unavailable, "this node has no blob store"};
+  return blobs->read(scope, range.blob.sha256, range.offset, range.length);
+}
+
 } // namespace
 
-void cache_input_reader::request(const engine::entity_id& step,
+void step_input_reader::request(const engine::entity_id& step,
                                  const engine::read_cache_inputs& inputs) {
+  enqueue(step, [this, step, inputs] { read(step, inputs); });
+}
+
+void step_input_reader::request(const engine::entity_id& step, const engine::read_list_bytes& range) {
+  enqueue(step, [this, step, range] { read(step, range); });
+}
+
+void step_input_reader::enqueue(const engine::entity_id& step, std::function<void()> task) {
   constexpr std::size_t thread_count = 2;
   constexpr std::size_t queued_max = 1000;
   const std::scoped_lock guard{mutex_};
@@ -93,15 +120,28 @@ void cache_input_reader::request(const engine::entity_id& step,
     return;
   if (!pool_)
     pool_.emplace(thread_count);
-  (*pool_)([this, step, inputs] { read(step, inputs); });
+  (*pool_)([this, step, task = std::move(task)] {
+    {
+      const std::scoped_lock started{mutex_};
+      queued_.erase(step);
+    }
+    task();
+  });
 }
 
-void cache_input_reader::read(const engine::entity_id& step,
-                              const engine::read_cache_inputs& inputs) {
-  {
-    const std::scoped_lock guard{mutex_};
-    queued_.erase(step);
+void step_input_reader::read(const engine::entity_id& step, const engine::read_list_bytes& range) {
+  engine::list_bytes_read response{.attempt = range.attempt, .sha256 = range.blob.sha256, .offset = range.offset};
+  if (auto bytes = read_list_range(owner_, range)) {
+    response.bytes = std::move(*bytes);
+  } else {
+    response.problem = bytes.error().message;
+    response.is_temporary = files::is_outage(bytes.error());
   }
+  send_(step, engine::make_message(std::move(response)));
+}
+
+void step_input_reader::read(const engine::entity_id& step,
+                              const engine::read_cache_inputs& inputs) {
   engine::cache_inputs_read response{.attempt = inputs.attempt};
   if (const auto& python = inputs.interpreter)
     response.digests.set(engine::cache_interpreter_label,
@@ -116,7 +156,7 @@ void cache_input_reader::read(const engine::entity_id& step,
   send_(step, engine::make_message(std::move(response)));
 }
 
-void cache_input_reader::stop() {
+void step_input_reader::stop() {
   {
     const std::scoped_lock guard{mutex_};
     stopping_ = true;
