@@ -111,6 +111,7 @@ private:
   model::param_map* writable_ = nullptr;
   const surroundings& around_;
   std::vector<std::string_view> chain_;        ///< what is being evaluated, outermost first
+  std::size_t paged_list_reads_ = 0;
   bool met_cycle_ = false;                     ///< the failure that is on its way up is a cycle
   std::vector<const model::param*> postponed_; ///< could not be evaluated ahead of their turn
   model::param_origin origin_ = 0; ///< of what the current param or entry has read so far

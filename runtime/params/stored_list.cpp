@@ -6,6 +6,7 @@
 #include "runtime/params/coerce.hpp"
 
 #include <boost/json/parse.hpp>
+
 #include <fmt/format.h>
 
 #include <cmath>
@@ -84,12 +85,13 @@ model::value with_list_type(const model::value& list, model::param_type type) {
 
 result<stored_list> parse_stored_list(const model::value& value) {
   boost::system::error_code ignored;
-  const auto reference
-    = json::parse(value.as<std::string>()->substr(stored_value_prefix.size()), ignored);
+  const auto reference = json::parse(value.as<std::string>()->substr(stored_value_prefix.size()),
+                                     ignored);
   const auto* pages = reference_field(reference, "/pages").if_array();
   stored_list list;
   std::int64_t bytes = 0;
-  for (const auto& page : pages != nullptr && !pages->empty() ? *pages : json::array(1, reference)) {
+  for (const auto& page :
+       pages != nullptr && !pages->empty() ? *pages : json::array(1, reference)) {
     auto segment = parse_list_segment(page);
     if (!segment)
       return bad_request("it is a string that does not refer to a stored list; pass an array");
@@ -111,8 +113,8 @@ result<list_slice> parse_list_slice(std::string_view bytes, bool starts_segment,
     return bad_request("the stored value is not a list; pass an array");
   list_slice slice;
   for (auto is_first = starts_segment; !take_json_punctuation(rest, ']'); is_first = false) {
-    const auto text
-      = is_first || take_json_punctuation(rest, ',') ? take_json_span(rest) : std::nullopt;
+    const auto text = is_first || take_json_punctuation(rest, ',') ? take_json_span(rest)
+                                                                   : std::nullopt;
     if (!text && !slice.items.empty())
       return slice;
     boost::system::error_code ignored;
@@ -143,9 +145,9 @@ result<model::param_type> list_type_of(item_kinds kinds,
         {double_array, number_items}})
     if (declared.value_or(type) == type && (kinds & ~allowed) == 0)
       return type;
-  return bad_request(declared ? fmt::format("its items do not fit the declared type {}",
-                                            to_string(*declared))
-                              : "it mixes strings, numbers or booleans; give all items one type");
+  return bad_request(
+    declared ? fmt::format("its items do not fit the declared type {}", to_string(*declared))
+             : "it mixes strings, numbers or booleans; give all items one type");
 }
 
 model::value typed_item(const std::string& item, model::param_type list_type) {

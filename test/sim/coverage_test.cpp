@@ -121,6 +121,7 @@ constexpr const char* required_cases[] = {
   "calendars: removed holidays",
   "environment-values: jobs with the value",
   "generated-steps: loads",
+  "long-lists: items",
   "renames: forwarded calls",
   "templates: newer revisions",
   "typed-params: retained files",

@@ -1,9 +1,11 @@
 #include "actors/executors/process/attachments.hpp"
 #include "actors/executors/process/job_traces.hpp"
+#include "actors/executors/process/output_pages.hpp"
 #include "actors/executors/process/tree_removal.hpp"
 #include "runtime/base/error_excerpt.hpp"
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/base/json_masking.hpp"
+#include "runtime/base/stored_list_format.hpp"
 #include "tools/step/sandbox_init.hpp"
 #include "tools/step/supervisor.hpp"
 
@@ -40,6 +42,21 @@ bool is_on_full_disk(const worker::run_folder& folder) {
 bool has_written_output(const worker::run_folder& folder) {
   struct stat file = {};
   return ::fstatat(folder.fd(), worker::file_name::output, &file, 0) == 0 && file.st_size > 0;
+}
+
+void page_outputs(worker::job_report& report, const worker::run_folder& folder,
+                  const std::string& file_plan) {
+  auto paged = worker::page_output_lists(*report.file_text, report.output_max_chars, folder,
+                                         file_plan);
+  report.file_text = paged ? std::move(*paged) : std::string{};
+  if (paged)
+    return;
+  if (paged.error().code == ec::bad_request) {
+    report.result.outputs_error = paged.error().message;
+  } else {
+    report.result.how = worker::job_result::outcome::lost;
+    report.result.message = paged.error().message;
+  }
 }
 
 } // namespace
@@ -137,9 +154,14 @@ std::string supervisor::report() const {
                            .step_uuid = order_.step_uuid};
   if (whole.token_text && !out_mask_.empty())
     whole.token_text = mask_json(*whole.token_text, out_mask_, whole.result.masked_outputs);
+  // The node stores blobs only for a step that has succeeded.
+  const auto may_page = result_.how == job_result::outcome::exited && result_.exit_code == 0
+                        && !order_.file_plan.empty();
   auto text = folder_.lacks(worker::file_name::output)
                 ? error{ec::not_found, {}}
-                : folder_.read(worker::file_name::output, whole.output_max_bytes());
+                : folder_.read(worker::file_name::output, may_page
+                                                            ? std::size_t{stored_list_max_bytes}
+                                                            : whole.output_max_bytes());
   if (text && out_mask_.empty()) {
     whole.file_text = std::move(*text);
   } else if (text) {
@@ -152,7 +174,12 @@ std::string supervisor::report() const {
     whole.file_text.emplace();
     whole.result.how = job_result::outcome::lost;
     whole.result.message = text.error().message;
+  } else if (text.error().code == ec::too_large && may_page) {
+    whole.file_text.emplace();
+    whole.result.outputs_error = text.error().message;
   }
+  if (may_page && whole.file_text && worker::characters(*whole.file_text) > whole.output_max_chars)
+    page_outputs(whole, folder_, order_.file_plan);
   return encode(whole);
 }
 

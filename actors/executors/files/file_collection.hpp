@@ -2,6 +2,7 @@
 
 #include "actors/executors/files/file_transfer.hpp"
 #include "actors/executors/files/staging_request.hpp"
+#include "actors/executors/process/run_folder.hpp"
 
 /// Stores what a job has left in its run folder. The server may have more privileges than the job,
 /// so no link is followed out of the job's directories.
@@ -12,13 +13,13 @@ inline constexpr std::size_t attachments_max = 50;
 
 bool has_attachments(const std::string& run_folder);
 
-/// Whether a Python step has left values that the store did not take while it ran. They are in a
-/// hidden directory of `out/`, each named by its digest.
+/// Whether the job has left pages of long output lists, or Python values that the store did not
+/// take while it ran.
 bool has_pending_blobs(const std::string& run_folder);
 
 /// Tells the runtime of a Python step that it may leave such values.
 inline constexpr char pending_blobs_variable[] = "TUTTI_PENDING_BLOBS";
-inline constexpr char pending_blobs_directory[] = ".blobs";
+inline constexpr const char* pending_blobs_directory = worker::file_name::pending_blobs;
 
 struct collected_files {
   model::job_file_report report{};

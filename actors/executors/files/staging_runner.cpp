@@ -52,7 +52,7 @@ status staging_runner::launch(worker::job_spec spec) {
   const auto one = std::make_shared<job>();
   one->uuid = spec.step_uuid;
   one->plan = {request->scope, files.outputs, files.required_outputs};
-  one->plan.may_leave_blobs = spec.python.has_value();
+  one->plan.may_leave_blobs = true;
   if (spec.python)
     spec.env.emplace_back(pending_blobs_variable, pending_blobs_directory);
   // The files of a job that has a run folder are in place already, and may be in use.

@@ -1,12 +1,14 @@
 #include "actors/executors/process/output_pages.hpp"
 
 #include "actors/executors/process/blob_digest.hpp"
+#include "actors/executors/process/output_scanner.hpp"
 #include "runtime/base/json_spans.hpp"
 #include "runtime/base/stored_list_format.hpp"
 #include "runtime/base/text.hpp"
 
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
+
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -84,8 +86,8 @@ status write_pending_blob(const run_folder& folder, const std::string& name,
 }
 
 error invalid_output_item(const output_list& list, std::size_t index, const std::string& problem) {
-  return bad_request("output [" + std::string{list.name.substr(0, 200)} + "][" + std::to_string(index)
-                     + "] " + problem);
+  return bad_request("output [" + std::string{list.name.substr(0, 200)} + "]["
+                     + std::to_string(index) + "] " + problem);
 }
 
 /// Takes items from the front of `rest`, and returns them as a JSON array. Adds them to `count`.

@@ -188,7 +188,8 @@ status runner_loop::deliver(job& one, const run_folder& folder, const job_report
     return file.error();
   auto outputs = merge_outputs(file, report);
   outcome.outputs_json = std::move(outputs.json);
-  outcome.outputs_error = std::move(outputs.error);
+  if (outcome.outputs_error.empty())
+    outcome.outputs_error = std::move(outputs.error);
   end(one, std::move(outcome));
   return unit{};
 }

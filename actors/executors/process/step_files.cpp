@@ -350,6 +350,8 @@ std::string encode(const job_report& report) {
   object["token_text_too_large"] = report.token_text_too_large;
   object["output_max_chars"] = report.output_max_chars;
   object["step_uuid"] = report.step_uuid;
+  if (!report.result.outputs_error.empty())
+    object["outputs_error"] = report.result.outputs_error;
   if (report.file_text)
     object["file_text"] = *report.file_text;
   if (!report.result.masked_outputs.empty()) {
@@ -391,6 +393,7 @@ result<job_report> decode_report(std::string_view text) {
   report.token_text_too_large = flag_of(*object, "token_text_too_large");
   report.output_max_chars = int_of(*object, "output_max_chars", report.output_max_chars);
   report.step_uuid = text_of(*object, "step_uuid");
+  report.result.outputs_error = text_of(*object, "outputs_error");
   if (object->if_contains("file_text"))
     report.file_text = text_of(*object, "file_text");
   for_objects_of(*object, "masked_outputs", [&](const auto& x) {

@@ -104,11 +104,12 @@ result<std::string> read_list_range(const node& owner, const engine::read_list_b
 } // namespace
 
 void step_input_reader::request(const engine::entity_id& step,
-                                 const engine::read_cache_inputs& inputs) {
+                                const engine::read_cache_inputs& inputs) {
   enqueue(step, [this, step, inputs] { read(step, inputs); });
 }
 
-void step_input_reader::request(const engine::entity_id& step, const engine::read_list_bytes& range) {
+void step_input_reader::request(const engine::entity_id& step,
+                                const engine::read_list_bytes& range) {
   enqueue(step, [this, step, range] { read(step, range); });
 }
 
@@ -130,7 +131,9 @@ void step_input_reader::enqueue(const engine::entity_id& step, std::function<voi
 }
 
 void step_input_reader::read(const engine::entity_id& step, const engine::read_list_bytes& range) {
-  engine::list_bytes_read response{.attempt = range.attempt, .sha256 = range.blob.sha256, .offset = range.offset};
+  engine::list_bytes_read response{.attempt = range.attempt,
+                                   .sha256 = range.blob.sha256,
+                                   .offset = range.offset};
   if (auto bytes = read_list_range(owner_, range)) {
     response.bytes = std::move(*bytes);
   } else {
@@ -141,7 +144,7 @@ void step_input_reader::read(const engine::entity_id& step, const engine::read_l
 }
 
 void step_input_reader::read(const engine::entity_id& step,
-                              const engine::read_cache_inputs& inputs) {
+                             const engine::read_cache_inputs& inputs) {
   engine::cache_inputs_read response{.attempt = inputs.attempt};
   if (const auto& python = inputs.interpreter)
     response.digests.set(engine::cache_interpreter_label,

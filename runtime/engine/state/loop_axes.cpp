@@ -2,14 +2,13 @@
 
 #include "runtime/base/invariant.hpp"
 #include "runtime/engine/rows/read_row.hpp"
-#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/rows/tables.hpp"
 #include "runtime/model/loop_rows.hpp"
 #include "runtime/params/iterations.hpp"
 #include "runtime/params/stored_list.hpp"
 
 #include <algorithm>
-#include <iterator>
 
 namespace tutti::engine {
 
@@ -26,7 +25,9 @@ std::string item_page_key(const entity_id& step, const list_copy& list, std::int
 
 result<model::value> item_reader::at(std::int64_t index) {
   invariant(list_.is_complete() && index >= 0 && index < list_.size, "a list has the item");
-  const auto is_loaded = [&] { return index >= window_.first_index && index < window_.end_index(); };
+  const auto is_loaded = [&] {
+    return index >= window_.first_index && index < window_.end_index();
+  };
   if (!is_loaded())
     TUTTI_TRY(load(index));
   if (!is_loaded())

@@ -40,8 +40,9 @@ result<std::vector<list_copy>> initial_list_copies(const step_memory& memory,
   std::vector<list_copy> copies;
   for (const auto& [name, list] : loop_lists_of(memory.params.get()))
     if (params::may_be_stored_list(list))
-      copies.push_back(
-        {.name = name, .digest = bytes_digest(*list.as<std::string>()), .run_id = memory.id.run_id});
+      copies.push_back({.name = name,
+                        .digest = bytes_digest(*list.as<std::string>()),
+                        .run_id = memory.id.run_id});
   if (copies.empty())
     return copies;
   const auto has_loop = [](const step_state& attempt) { return attempt.loop.has_value(); };
@@ -80,7 +81,8 @@ result<bool> list_copier::advance() {
   for (const auto& copy : copies_) {
     if (copy.size == 0)
       continue;
-    const auto last = TUTTI_TRY(ctx.rows->get(item_page_key(attempt_.memory().id, copy, copy.size - 1)));
+    const auto last
+      = TUTTI_TRY(ctx.rows->get(item_page_key(attempt_.memory().id, copy, copy.size - 1)));
     if (!last) {
       attempt_.wake_after(item_page_apply_ms);
       return false;

@@ -25,9 +25,9 @@ result<model::value_map> shared_loop_values(const step_memory& memory,
                                             const std::vector<std::string>& long_lists) {
   static const model::param_map none;
   const auto& attempt = memory.state;
-  auto values = TUTTI_TRY(
-    params::loop_values(memory.params ? *memory.params : none,
-                        model::step_identity(memory.id.step_id, attempt.attempt, attempt.step_uuid)));
+  auto values = TUTTI_TRY(params::loop_values(
+    memory.params ? *memory.params : none,
+    model::step_identity(memory.id.step_id, attempt.attempt, attempt.step_uuid)));
   for (const auto& name : long_lists)
     if (const auto size = params::array_length(*values.find(name)))
       values.set(name, model::value{model::int_seq::range(0, 1, *size)});

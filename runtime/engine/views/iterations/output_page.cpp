@@ -1,6 +1,7 @@
 #include "runtime/engine/views/iterations/output_page.hpp"
 
 #include "runtime/engine/graph/asked_values.hpp"
+#include "runtime/engine/state/earlier_runs.hpp"
 #include "runtime/engine/views/iterations/axes.hpp"
 #include "runtime/engine/views/iterations/loop_snapshot.hpp"
 #include "runtime/engine/views/rows.hpp"
@@ -88,7 +89,8 @@ private:
                                    rows::run_spec(loop_.inline_id, iteration, loop_.last_run + 1));
   }
 
-  result<model::value_map> loop_params(std::int64_t iteration, const std::optional<run_spec>& spec) const {
+  result<model::value_map> loop_params(std::int64_t iteration,
+                                       const std::optional<run_spec>& spec) const {
     if (loop_.attempt.repeat)
       return spec ? spec->loop_values : model::value_map{};
     auto values = TUTTI_TRY(params_at(axes_, iteration));

@@ -124,8 +124,9 @@ json::object describe_param(const std::string& name, const json::value& value,
   if (!type.empty() && type != "any")
     out["type"] = type;
   const auto raw = string_in(value);
-  const auto tree = json_in(
-    raw.starts_with(stored_value_prefix) ? json::value(raw.substr(stored_value_prefix.size())) : value);
+  const auto tree = json_in(raw.starts_with(stored_value_prefix)
+                              ? json::value(raw.substr(stored_value_prefix.size()))
+                              : value);
   json::array downloads;
   add_downloads(name, tree.is_structured() ? tree : value, downloads);
   // In a plan, a string of any type but `str` has the JSON of the value, or a date.
