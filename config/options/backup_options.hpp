@@ -18,6 +18,7 @@ struct backup_options {
   std::int64_t backup_interval_ms = 10'000;
   std::int64_t backup_retention_ms = 7LL * 86'400'000;
   std::int64_t backup_concurrency = default_backup_concurrency;
+  std::int64_t backup_verify_bytes = std::int64_t{8} << 20U;
 };
 
 /// Checks the values, and that the options fit together.

@@ -1,30 +1,41 @@
 #include "config/options/blob_options.hpp"
 
+#include "config/options/s3_location.hpp"
+
 namespace tutti::config {
 
 bool is_s3_url(const std::string& location) {
   return location.starts_with("s3://");
 }
 
-status validate_s3(const blob_options& options) {
+status validate_s3(const s3_options& options, const std::string& prefix) {
   const auto& identity = options.s3_identity;
   const auto& encryption = options.s3_encryption;
   const auto uses_kms = encryption == "aws:kms" || encryption == "aws:kms:dsse";
   if (identity != "keys" && identity != "web-identity" && identity != "container"
       && identity != "instance")
-    return bad_request("s3-identity is '" + identity
+    return bad_request(prefix + "identity is '" + identity
                        + "'; expected keys, web-identity, container or instance");
   if (encryption != "default" && encryption != "AES256" && !uses_kms)
-    return bad_request("s3-encryption is '" + encryption
+    return bad_request(prefix + "encryption is '" + encryption
                        + "'; expected default, AES256, aws:kms or aws:kms:dsse");
   if (identity != "keys" && !options.s3_credentials_file.empty())
-    return bad_request("s3-credentials-file has no effect with s3-identity " + identity
-                       + "; remove one of them");
+    return bad_request(prefix + "credentials-file has no effect with " + prefix + "identity "
+                       + identity + "; remove one of them");
   if (identity == "keys" && !options.s3_identity_endpoint.empty())
-    return bad_request("s3-identity-endpoint has no effect unless s3-identity is web-identity, "
-                       "container or instance");
+    return bad_request(prefix + "identity-endpoint has no effect unless " + prefix
+                       + "identity is web-identity, container or instance");
   if (!uses_kms && !options.s3_kms_key.empty())
-    return bad_request("s3-kms-key has no effect unless s3-encryption is aws:kms or aws:kms:dsse");
+    return bad_request(prefix + "kms-key has no effect unless " + prefix
+                       + "encryption is aws:kms or aws:kms:dsse");
+  return unit{};
+}
+
+status validate_s3_location(const std::string& name, const std::string& location,
+                            const s3_options& defaults) {
+  if (is_s3_url(location))
+    if (const auto parsed = parse_s3_location(location, defaults); !parsed)
+      return bad_request(name + ": " + parsed.error().message);
   return unit{};
 }
 
@@ -32,7 +43,7 @@ status validate_blobs(const blob_options& options, bool backs_up_to_s3) {
   TUTTI_TRY(validate_s3(options));
   const auto& store = options.blob_store;
   if (is_s3_url(store))
-    return unit{};
+    return validate_s3_location("blob-store", store, options);
   if (store.find(":/") != std::string::npos)
     return bad_request("blob-store is '" + store + "'; expected a directory or s3://BUCKET/PREFIX");
   if (backs_up_to_s3)

@@ -87,6 +87,11 @@ lines backup_lines() {
     {scope::node,
      integer<self>("backup-concurrency", &self::backup_concurrency, {1, backup_concurrency_max},
                    "Maximum number of files that a backup copies at a time.")},
+    {scope::cluster,
+     bytes<self>(
+       "backup-verify-bytes", &self::backup_verify_bytes, {0, 64 * gb},
+       "How much of the newest backup each periodic check reads back. 0: checks only list the "
+       "files.")},
   };
 }
 
@@ -112,7 +117,9 @@ lines storage_lines() {
        "URL of an S3-compatible service, such as MinIO. Empty: $AWS_ENDPOINT_URL, or Amazon S3.")},
     {scope::location,
      text<self>("s3-region", &self::s3_region, 100,
-                "Region of the bucket. Empty: $AWS_REGION, $AWS_DEFAULT_REGION or 'us-east-1'.")},
+                "Default region of buckets. A location can override each 's3-' option, as in "
+                "'s3://BUCKET/PREFIX?region=eu-west-1'. Empty: $AWS_REGION, $AWS_DEFAULT_REGION or "
+                "'us-east-1'.")},
     {scope::node, path<self>("s3-credentials-file", &self::s3_credentials_file,
                              "File with the S3 access key, in the format of '~/.aws/credentials'. "
                              "Empty: $AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY.")},

@@ -25,7 +25,7 @@ std::string value_for_new_member(const option<node_options>& entry, std::string 
                                  std::vector<std::string>& notes) {
   const auto name = entry.name;
   if (const auto scheme = value.find("://"); scheme != std::string::npos) {
-    if (value.find_first_of("@?", scheme) == std::string::npos)
+    if (is_s3_url(value) || value.find_first_of("@?", scheme) == std::string::npos)
       return value;
     notes.push_back(fmt::format("Fill in the URL of --{}, which may contain a password.", name));
     return "URL";

@@ -183,7 +183,9 @@ status validate(const node_options& options) {
   if (options.is_executor())
     return validate_executor(options);
   for (auto ok : {validate_login(options), validate_mail(options), validate_backup(options),
-                  validate_blobs(options, is_s3_url(options.backup_to)), validate_cluster(options),
+                  validate_blobs(options, is_s3_url(options.backup_to)),
+                  validate_s3_location("backup-to", options.backup_to, options),
+                  validate_cluster(options),
                   validate_executor_port(options)})
     if (!ok)
       return ok;

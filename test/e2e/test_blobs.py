@@ -138,7 +138,7 @@ def test_blobs_stay_in_their_scope(node, instance):
 
 
 def test_the_first_piece_of_an_oversized_blob_is_rejected(node, instance):
-    for scope, limit in ((instance, 5 << 30), ("/workflows/values", 64 * MIB)):
+    for scope, limit in ((instance, 100 << 30), ("/workflows/values", 64 * MIB)):
         answer = Blobs(node, scope).piece(b"x", 0, size=limit + 1)
         assert (*problem(answer), answer.json["fields"]["limit"]) == (413, "blob_too_large", limit)
 

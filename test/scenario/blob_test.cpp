@@ -1,5 +1,6 @@
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/engine/messages/blob_reasons.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/state/blob.hpp"
 #include "test/scenario/support/world.hpp"
@@ -210,4 +211,22 @@ TEST_CASE("recording a value costs the same however many there are") {
   for (auto repetition = 0; repetition < 2; ++repetition)
     REQUIRE(w.ask(ledger, blob_objects_deleted{{scope}}));
   CHECK(totals_of(w, scope) == blob_totals{});
+}
+
+TEST_CASE("checksums and objects above 5 GiB wait for the upgrade of all members") {
+  for (const auto protocol : {protocol_6 - 1, protocol_6}) {
+    world w;
+    w.protocol = [protocol] { return protocol; };
+    w.push("jobs: [job: {id: a, type: noop}]");
+    w.start();
+    const model::blob_scope scope{"wf", 1};
+    const auto ledger = blob_owner(scope, w.options().shards);
+    CHECK(
+      w.ask(ledger, record_blob_object{scope, {}, model::protocol_5_blob_max_bytes + 1}).has_value()
+      == (protocol == protocol_6));
+    REQUIRE(w.ask(ledger, record_blob_object{scope, digest_of(1), 10, "sum"}));
+    const auto row = w.reader().of(ledger).get(blob_manifest_key(scope, digest_of(1))).value();
+    CHECK(model::decode<blob_manifest>(row.value())->checksum
+          == (protocol == protocol_6 ? "sum" : ""));
+  }
 }

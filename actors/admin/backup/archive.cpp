@@ -1,6 +1,7 @@
 #include "actors/admin/backup/archive.hpp"
 
 #include "actors/executors/blobs/file_io.hpp"
+#include "actors/executors/blobs/read_ahead.hpp"
 #include "actors/executors/blobs/s3_client.hpp"
 #include "actors/executors/blobs/sha256.hpp"
 #include "actors/executors/process/unique_fd.hpp"
@@ -131,11 +132,16 @@ private:
 
 class s3_archive final : public archive {
 public:
-  s3_archive(blobs::s3_settings settings, blobs::s3_location location, const s3_access& access)
+  s3_archive(blobs::s3_settings settings, config::s3_location location, const s3_access& access)
     : client_(std::move(settings)),
       location_(std::move(location)),
       spool_directory_(access.spool_directory),
       concurrency_(static_cast<std::size_t>(access.concurrency)) {}
+
+  s3_archive(const s3_archive&) = delete;
+  s3_archive& operator=(const s3_archive&) = delete;
+
+  ~s3_archive() override { client_.stop(); }
 
   std::size_t concurrency() const override { return concurrency_; }
 
@@ -148,12 +154,24 @@ public:
     const auto spool = open_spool(size);
     if (!spool)
       return archive_file_error("create a temporary file in", spool_directory_, errno);
-    blobs::sha256_hasher hasher;
-    auto ok = for_each_piece(size, source, [&](std::string_view piece) {
-      hasher.add(piece);
-      return blobs::write_fully(spool.get(), spool_directory_.native(), piece);
-    });
-    return ok ? client_.put(location_.prefix + key, spool.get(), size, hasher.finish()) : ok;
+    const auto fill_spool = [&](std::int64_t start,
+                                std::int64_t count) -> result<blobs::file_position> {
+      if (::lseek(spool.get(), 0, SEEK_SET) != 0)
+        return archive_file_error("write a temporary file in", spool_directory_, errno);
+      const auto rest = [&](std::int64_t offset, std::int64_t length) {
+        return source(start + offset, length);
+      };
+      TUTTI_TRY(for_each_piece(
+        count, rest, std::bind_front(blobs::write_fully, spool.get(), spool_directory_.native())));
+      return blobs::file_position{spool.get()};
+    };
+    return client_.put(location_.prefix + key, size, fill_spool, {});
+  }
+
+  piece_reader open(const std::string& key, std::int64_t size) override {
+    return [this, key, size](std::int64_t offset, std::int64_t length) {
+      return read_ahead_.read(location_.prefix + key, offset, length, size);
+    };
   }
 
   result<std::int64_t> size_of(const std::string& key) override {
@@ -213,9 +231,10 @@ private:
   }
 
   blobs::s3_client client_;
-  blobs::s3_location location_;
+  config::s3_location location_;
   std::filesystem::path spool_directory_;
   std::size_t concurrency_;
+  blobs::read_ahead read_ahead_{std::bind_front(&blobs::s3_client::read, &client_)};
 };
 
 } // namespace
@@ -230,9 +249,8 @@ result<std::shared_ptr<archive>> open_archive(const std::string& location,
     return std::shared_ptr<archive>{
       std::make_shared<directory_archive>(location, static_cast<std::size_t>(access.concurrency))};
   }
-  auto parsed = TUTTI_TRY(blobs::parse_s3_url(location));
-  auto settings = TUTTI_TRY(
-    blobs::s3_settings_of(access.options, parsed.bucket, config::process_environment()));
+  auto parsed = TUTTI_TRY(config::parse_s3_location(location, access.options));
+  auto settings = TUTTI_TRY(blobs::s3_settings_of(parsed, config::process_environment()));
   settings.route.proxy = access.proxy;
   settings.retry_period = access.retry_period;
   return std::shared_ptr<archive>{

@@ -46,6 +46,11 @@ public:
   virtual result<std::string> read(const std::string& key, std::int64_t offset, std::int64_t length)
     = 0;
 
+  /// For reading a whole file of this size. The archive must outlive the result.
+  virtual piece_reader open(const std::string& key, std::int64_t /*size*/) {
+    return std::bind_front(&archive::read, this, key);
+  }
+
   /// Visits the files below a directory, in any order. The empty directory is the whole location.
   virtual status scan(const std::string& directory, const name_filter& filter,
                       const file_visitor& visit)
@@ -65,9 +70,9 @@ public:
 
 /// What is needed to reach an archive in S3.
 struct s3_access {
-  config::blob_options options{};
+  config::s3_options options{};
   std::shared_ptr<const remote::outbound_proxy> proxy{};
-  /// Where large files are assembled before their upload.
+  /// Where the parts of large files are assembled before their upload.
   std::filesystem::path spool_directory{};
   /// Also for a directory.
   std::int64_t concurrency = config::default_backup_concurrency;

@@ -48,7 +48,7 @@ status discard_pieces(std::int64_t size, const piece_reader& source) {
 
 piece_reader checked_blob_reader(archive& source, const std::string& key, std::int64_t size,
                                  const std::string& sha256) {
-  return with_digest_check(std::bind_front(&archive::read, &source, key), size, sha256,
+  return with_digest_check(source.open(key, size), size, sha256,
                            damaged_file(source, key, "its checksum does not match"));
 }
 

@@ -5,7 +5,9 @@
 #include "actors/node/node.hpp"
 #include "actors/node/proxy_settings.hpp"
 #include "actors/node/uuid.hpp"
+#include "config/options/s3_location.hpp"
 #include "runtime/base/log.hpp"
+#include "runtime/base/text.hpp"
 #include "runtime/engine/state/pause.hpp"
 
 #include <boost/json/parse.hpp>
@@ -27,6 +29,28 @@ bool is_inside_directory(const std::filesystem::path& path,
   const auto relative = std::filesystem::relative(path, std::filesystem::absolute(directory),
                                                   failure);
   return !relative.empty() && *relative.begin() != "..";
+}
+
+/// Empty settings for a directory.
+result<config::s3_location> s3_location_or_none(const std::string& location,
+                                                const config::s3_options& defaults) {
+  return config::is_s3_url(location) ? config::parse_s3_location(location, defaults)
+                                     : config::s3_location{};
+}
+
+status check_outside_blob_store(const std::string& location, const std::string& store) {
+  if (location == store)
+    return bad_request(
+      fmt::format("{} is the blob store; choose another backup location", location));
+  // Only a warning, because earlier releases have accepted such locations.
+  const auto normalized = [](const std::string& text) {
+    return std::filesystem::path{text + "/"}.lexically_normal().string();
+  };
+  if (!store.empty() && normalized(location).starts_with(normalized(store)))
+    log::warning("backup-inside-blob-store",
+                 {{"location", location},
+                  {"why", "deleting a run can delete backups; choose another location"}});
+  return unit{};
 }
 
 /// Shard 0 comes last, so that the cluster counts as paused until all shards are resumed.
@@ -80,19 +104,24 @@ backup_service::~backup_service() {
 result<std::shared_ptr<archive>>
 backup_service::open_location(const config::node_options& options, const std::string& location,
                               std::chrono::milliseconds retry_period) {
-  const auto& chosen = location.empty() ? options.backup_to : location;
+  // Lists and messages show a location without its settings.
+  const auto is_configured
+    = location.empty() || location == options.backup_to
+      || (config::is_s3_url(location)
+          && trimmed(location, "/")
+               == trimmed(config::without_s3_settings(options.backup_to), "/"));
+  const auto& chosen = is_configured ? options.backup_to : location;
   if (chosen.empty())
     return bad_request("no backup location is named, and the node has no option backup-to");
-  if (chosen == options.blob_store)
-    return bad_request(fmt::format("{} is the blob store; choose another backup location", chosen));
-  // Only a warning, because earlier releases have accepted such locations.
-  const auto normalized = [](const std::string& text) {
-    return std::filesystem::path{text + "/"}.lexically_normal().string();
-  };
-  if (!options.blob_store.empty() && normalized(chosen).starts_with(normalized(options.blob_store)))
-    log::warning("backup-inside-blob-store",
-                 {{"location", chosen},
-                  {"why", "deleting a run can delete backups; choose another location"}});
+  const auto target = TUTTI_TRY(s3_location_or_none(chosen, options));
+  const auto store = TUTTI_TRY(s3_location_or_none(options.blob_store, options));
+  if (const auto& issuer = target.s3_identity_endpoint;
+      !is_configured && !issuer.empty() && issuer != options.s3_identity_endpoint)
+    return bad_request("a request cannot set identity-endpoint, because that service receives the "
+                       "token of the node; set it in backup-to or s3-identity-endpoint");
+  if (trimmed(target.s3_endpoint, "/") == trimmed(store.s3_endpoint, "/"))
+    TUTTI_TRY(check_outside_blob_store(config::without_s3_settings(chosen),
+                                       config::without_s3_settings(options.blob_store)));
   const auto is_path = chosen.find(":/") == std::string::npos;
   if (is_path && !chosen.starts_with('/'))
     return bad_request(fmt::format("the backup location {} must be an absolute path", chosen));

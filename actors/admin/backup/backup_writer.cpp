@@ -58,9 +58,6 @@ backup_writer::backup_writer(std::shared_ptr<archive> target, backup_source& sou
 result<manifest> backup_writer::write_backup() {
   if (closed_)
     TUTTI_TRY(publish(*closed_));
-  // The chain is useless if somebody has emptied the location.
-  if (!latest_.name.empty())
-    TUTTI_TRY(required_size(*target_, manifest_key(latest_.name)));
   // Before the marks, so that this backup has the deletion of a row that turns out to be gone.
   TUTTI_TRY(retry_lost_blobs());
   const auto time = TUTTI_TRY(reach_marks());
@@ -96,6 +93,15 @@ status backup_writer::follow() {
 void backup_writer::report_pending_blobs() const {
   if (settings_.on_pending_blobs)
     settings_.on_pending_blobs(open_.blobs.size() + (closed_ ? closed_->blobs.size() : 0));
+}
+
+chain_files backup_writer::take_files() {
+  return std::exchange(files_, {.set = settings_.set});
+}
+
+status backup_writer::check_latest_manifest() const {
+  TUTTI_TRY(required_size(*target_, manifest_key(latest_.name)));
+  return unit{};
 }
 
 bool backup_writer::is_chain_long() const {
@@ -278,6 +284,7 @@ status backup_writer::publish(draft& backup) {
     ok = write_manifest(*target_, backup.content);
   TUTTI_TRY(ok);
   latest_ = std::move(backup.content);
+  files_.add(latest_);
   closed_.reset();
   copier_.expect_old_blobs(false);
   ++chain_length_;
@@ -365,7 +372,9 @@ status backup_writer::copy_blobs(draft& backup, bool also_few) {
 void backup_writer::record_copy(manifest& content, const blob_copy& copy) {
   const auto name = blob_name(copy.blob);
   content.written_bytes += copy.written_bytes;
-  if (copy.outcome != blob_copy::state::copied) {
+  if (copy.outcome == blob_copy::state::copied) {
+    files_.add(copy.blob, time_of(latest_));
+  } else {
     content.missing_blobs.push_back(copy.blob.sha256);
     if (!lost_blobs_.contains(name))
       log::warning("backup-blob-missing",
@@ -395,6 +404,8 @@ status backup_writer::retry_lost_blobs() {
     for (const auto& copy : batch) {
       last_retried_blob_ = blob_name(copy.blob);
       open_.content.written_bytes += copy.written_bytes;
+      if (copy.outcome == blob_copy::state::copied)
+        files_.add(copy.blob, time_of(latest_));
       if (copy.outcome != blob_copy::state::lost)
         lost_blobs_.erase(last_retried_blob_);
     }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/admin/backup/blob_copier.hpp"
+#include "actors/admin/backup/chain_check.hpp"
 #include "actors/admin/backup/change_buffer.hpp"
 #include "actors/admin/backup/format.hpp"
 #include "actors/admin/backup/rows.hpp"
@@ -64,6 +65,12 @@ public:
   /// Whether a restore would be considerably faster from a new chain.
   bool is_chain_long() const;
 
+  /// The files that the chain has come to need since the previous call.
+  chain_files take_files();
+
+  /// Fails with `ec::corrupt` if the newest manifest is gone, as when the location was emptied.
+  status check_latest_manifest() const;
+
 private:
   struct shard_progress {
     bool has_base = false;
@@ -112,6 +119,7 @@ private:
   draft open_;
   std::optional<draft> closed_; ///< has its marks, and is not completely written
   manifest latest_;
+  chain_files files_{.set = settings_.set};
   /// Blobs that have a row and could not be read, by `blob_name`. Later backups try them again.
   std::map<std::string, model::blob_ref> lost_blobs_;
   std::string last_retried_blob_;

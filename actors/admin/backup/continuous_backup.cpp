@@ -6,6 +6,10 @@
 #include "runtime/base/log.hpp"
 #include "runtime/engine/state/pause.hpp"
 
+#include <fmt/format.h>
+
+#include <random>
+
 namespace tutti::backup {
 
 namespace {
@@ -14,6 +18,13 @@ constexpr std::chrono::seconds role_check_interval{2};
 constexpr std::chrono::milliseconds chain_follow_interval{500};
 /// After a failure to replace a chain that still works.
 constexpr std::chrono::minutes chain_backoff{5};
+
+std::chrono::milliseconds chain_check_interval(const config::backup_options& options) {
+  constexpr time_ms backups_per_check = 6;
+  constexpr time_ms interval_max_ms = 60'000;
+  return std::chrono::milliseconds{
+    std::min(backups_per_check * options.backup_interval_ms, interval_max_ms)};
+}
 
 /// Whether the time has come; if so, it is moved on by the interval.
 bool take_turn(std::chrono::steady_clock::time_point& due, std::chrono::milliseconds interval) {
@@ -76,18 +87,21 @@ continuous_backup::continuous_backup(actors::node& owner, replica_access& replic
     options_(std::move(options)),
     target_(std::move(target)),
     stopping_(stopping),
-    source_(owner, replicas, stopping) {}
+    source_(owner, replicas, stopping),
+    checker_(*target_, stopping, std::mt19937_64{std::random_device{}()}()) {}
 
 void continuous_backup::poll() {
   if (!is_responsible()) {
     chain_.reset();
     return;
   }
+  check_chain();
   continue_chain();
   const auto is_outdated = !chain_ || chain_->writer->is_chain_long()
                            || source_.now() - chain_->set_start_time
                                 >= options_.backup_retention_ms;
-  if (is_outdated && std::chrono::steady_clock::now() >= next_chain_)
+  // A new chain must not count on a blob that a running check is about to remove.
+  if (is_outdated && !check_.valid() && std::chrono::steady_clock::now() >= next_chain_)
     replace_chain();
 }
 
@@ -104,10 +118,12 @@ bool continuous_backup::is_responsible() {
   if (is_first && node_.cluster())
     static_cast<void>(set_responsible_member(node_, node_.id()));
   const std::lock_guard guard{lock_};
-  if (!is_first)
+  if (!is_first) {
     responsible_since_ = last_backup_time_ = 0;
-  else if (responsible_since_ == 0)
+    needs_repair_ = false;
+  } else if (responsible_since_ == 0) {
     responsible_since_ = source_.now();
+  }
   return is_first;
 }
 
@@ -120,6 +136,9 @@ void continuous_backup::continue_chain() {
       static_cast<void>(chain_->writer->follow());
     return;
   }
+  if (const auto ok = chain_->writer->check_latest_manifest(); !ok)
+    return ok.error().code == ec::corrupt ? abandon_chain({ok.error().message})
+                                          : record_failure(ok.error());
   const auto time = source_.now();
   const auto written = chain_->writer->write_backup();
   if (written)
@@ -164,10 +183,58 @@ void continuous_backup::replace_chain() {
   }
   record_backup(time_of(started->first), started->first);
   chain_ = std::move(*started);
+  if (next_check_ == std::chrono::steady_clock::time_point{})
+    next_check_ = now + chain_check_interval(options_);
   // The first backup has the age of its marks, which is high if many blobs were copied since.
   const std::chrono::milliseconds age{source_.now() - time_of(chain_->first)};
   next_backup_ = now + std::clamp(interval - age, std::chrono::milliseconds{0}, interval);
   start_retention();
+}
+
+/// On a thread of its own, because a long listing must not delay the backups.
+void continuous_backup::check_chain() {
+  if (check_.valid()) {
+    if (check_.wait_for(std::chrono::seconds{0}) == std::future_status::ready)
+      finish_check();
+  } else if (chain_ && std::chrono::steady_clock::now() >= next_check_) {
+    check_ = std::async(std::launch::async, &chain_check::run, &checker_,
+                        check_request{chain_->writer->take_files(), source_.now(),
+                                      options_.backup_verify_bytes});
+  }
+}
+
+void continuous_backup::finish_check() {
+  const auto found = check_.get();
+  // After a failure, the error is shown until the next check.
+  const auto delay = found ? chain_check_interval(options_)
+                           : std::min(chain_check_interval(options_),
+                                      std::chrono::milliseconds{options_.backup_interval_ms});
+  next_check_ = std::chrono::steady_clock::now() + delay;
+  if (!chain_ || stopping_)
+    return;
+  if (found && *found)
+    abandon_chain(**found);
+  const std::lock_guard guard{lock_};
+  check_error_ = found ? "" : "the backups cannot be read back: " + found.error().message;
+  if (found)
+    last_check_time_ = source_.now();
+  else
+    ++failures_;
+}
+
+/// The repair is a new chain, which writes every file that it needs and does not find intact.
+void continuous_backup::abandon_chain(const chain_damage& damage) {
+  chain_.reset();
+  next_chain_ = {};
+  const std::lock_guard guard{lock_};
+  ++failures_;
+  last_backup_time_ = damage.fallback;
+  needs_repair_ = true;
+  damage_time_ = source_.now();
+  damage_ = damage.file_count == 1
+              ? damage.message
+              : fmt::format("{} ({} files are affected)", damage.message, damage.file_count);
+  log::error("backup-damaged", {{"to", options_.backup_to}, {"why", damage_}});
 }
 
 /// On a thread of its own, because a set can have millions of files. It never deletes the newest
@@ -190,6 +257,7 @@ void continuous_backup::record_backup(time_ms time, const manifest& content) {
     record_failure({ec::corrupt, lost_blobs_message(content.lost_blobs)});
   const std::lock_guard guard{lock_};
   last_backup_time_ = time;
+  needs_repair_ = false;
   lost_blobs_ = content.lost_blobs;
   if (lost_blobs_ == 0)
     last_error_.clear();
@@ -221,8 +289,17 @@ boost::json::object continuous_backup::describe() const {
   if (last_backup_time_ != 0)
     state["last_backup_time"] = last_backup_time_;
   state["lost_blobs"] = lost_blobs_;
-  if (!last_error_.empty() || !retention_error_.empty())
-    state["error"] = last_error_.empty() ? retention_error_ : last_error_;
+  if (last_check_time_ != 0)
+    state["last_check_time"] = last_check_time_;
+  if (damage_time_ != 0)
+    state["damage"] = {{"time", damage_time_}, {"message", damage_}, {"repaired", !needs_repair_}};
+  if (needs_repair_)
+    state["error"] = fmt::format("the newest backup cannot be restored: {}; {}", damage_,
+                                 last_error_.empty() ? "a new one is being written"
+                                                     : "the repair fails: " + last_error_);
+  for (const auto* failure : {&last_error_, &retention_error_, &check_error_})
+    if (!failure->empty())
+      state.emplace("error", *failure);
   return state;
 }
 

@@ -30,7 +30,8 @@ status apply_retention(archive& target, const manifest& first, time_ms retention
 result<bool> is_paused(actors::node& owner);
 
 struct backup_health {
-  /// The age of the newest backup, or the time since this node became responsible for backups.
+  /// The age of the newest backup that is not known to be damaged, or the time since this node
+  /// became responsible for backups.
   time_ms age_ms = 0;
   std::int64_t failures = 0;
   std::int64_t lost_blobs = 0; ///< of the newest backup
@@ -58,6 +59,9 @@ private:
   void continue_chain();
   void replace_chain();
   void start_retention();
+  void check_chain();
+  void finish_check();
+  void abandon_chain(const chain_damage& damage);
   void record_backup(time_ms time, const manifest& content);
   void record_failure(const error& failure);
 
@@ -72,6 +76,8 @@ private:
   std::chrono::steady_clock::time_point next_backup_{};
   std::chrono::steady_clock::time_point next_follow_{};
   std::chrono::steady_clock::time_point next_chain_{};
+  std::chrono::steady_clock::time_point next_check_{};
+  chain_check checker_; ///< belongs to `check_` while that runs
 
   mutable std::mutex lock_;       ///< guards what follows
   time_ms responsible_since_ = 0; ///< 0: another node is
@@ -81,9 +87,15 @@ private:
   std::int64_t lost_blobs_ = 0;
   std::int64_t pending_blobs_ = 0;
   std::string retention_error_;
+  time_ms last_check_time_ = 0;
+  std::string check_error_;
+  time_ms damage_time_ = 0; ///< of the latest finding
+  std::string damage_;
+  bool needs_repair_ = false;
 
-  /// Last: its destructor waits for the thread, which uses the members above.
+  /// Last: their destructors wait for threads that use the members above.
   std::future<void> retention_;
+  std::future<result<std::optional<chain_damage>>> check_;
 };
 
 } // namespace tutti::backup

@@ -89,7 +89,7 @@ result<std::string> node_source::read_blob(const model::blob_ref& blob, std::int
   auto& store = node_.blob_store();
   return with_retries([&]() -> result<std::string> {
     auto piece = store.service()->read_range({blob.scope(), blob.sha256, blob.size, true}, offset,
-                                             length);
+                                             length, blob.size);
     // The rows are backed up even if this node has the wrong blob store.
     if (!piece && piece.error().code == ec::unavailable && store.rejection())
       return error{ec::corrupt, piece.error().message};

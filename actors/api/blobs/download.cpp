@@ -2,7 +2,7 @@
 
 #include "actors/executors/blobs/blob_names.hpp"
 #include "actors/executors/blobs/blob_service.hpp"
-#include "actors/executors/blobs/sha256.hpp"
+#include "actors/executors/blobs/content_check.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/transport/http_client/percent_encode.hpp"
 #include "runtime/base/text.hpp"
@@ -91,7 +91,7 @@ public:
       blob_(std::move(blob)),
       range_(range) {
     if (remaining() == blob_.size)
-      digest_.emplace();
+      check_.emplace(blob_.sha256, blob_.checksum);
     ++service_->counters().active_downloads;
   }
 
@@ -100,7 +100,7 @@ public:
 
   ~blob_download() { --service_->counters().active_downloads; }
 
-  /// Large pieces hide the latency of S3; small ones bound the memory of many slow clients.
+  /// Large pieces save copies and requests; small ones bound the memory of many slow clients.
   result<std::string> next_piece() {
     constexpr std::int64_t few_downloads = 8;
     constexpr std::int64_t large_piece_bytes = std::int64_t{4} << 20U;
@@ -108,7 +108,8 @@ public:
     const auto piece_bytes = service_->counters().active_downloads <= few_downloads
                                ? large_piece_bytes
                                : small_piece_bytes;
-    auto piece = service_->read_range(blob_, range_.begin, std::min(piece_bytes, remaining()));
+    auto piece = service_->read_range(blob_, range_.begin, std::min(piece_bytes, remaining()),
+                                      range_.end);
     TUTTI_TRY(piece);
     range_.begin += std::ssize(*piece);
     if (!is_damaged_after(*piece))
@@ -122,16 +123,16 @@ public:
 private:
   /// Browsers and curl check no digest, so they must not get the last piece of a damaged blob.
   bool is_damaged_after(std::string_view piece) {
-    if (!digest_ || piece.empty())
+    if (!check_ || piece.empty())
       return false;
-    digest_->add(piece);
-    return remaining() == 0 && digest_->finish() != blob_.sha256;
+    check_->add(piece);
+    return remaining() == 0 && !check_->matches();
   }
 
   std::shared_ptr<blobs::blob_service> service_;
   blobs::stored_blob blob_;
   byte_range range_;
-  std::optional<blobs::sha256_hasher> digest_; ///< only for a whole blob
+  std::optional<blobs::content_check> check_; ///< only for a whole blob
 };
 
 struct download_request {

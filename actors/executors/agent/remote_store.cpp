@@ -1,5 +1,6 @@
 #include "actors/executors/agent/remote_store.hpp"
 
+#include "actors/executors/blobs/content_check.hpp"
 #include "actors/executors/blobs/file_io.hpp"
 #include "actors/executors/blobs/sha256.hpp"
 
@@ -26,11 +27,11 @@ result<std::int64_t> remote_store::size_of(const model::blob_scope& scope,
 
 status remote_store::read_pieces(const model::blob_scope& scope, const std::string& sha256,
                                  std::int64_t offset, std::int64_t length,
-                                 const std::function<status(std::string_view)>& sink) {
+                                 const std::function<status(const store_reply&)>& sink) {
   for (auto end = offset + length; offset < end;) {
     const auto reply = TUTTI_TRY(
       call_({.scope = scope, .sha256 = sha256, .offset = offset, .size = end - offset}));
-    if (auto taken = sink(reply.bytes); !taken || reply.bytes.empty())
+    if (auto taken = sink(reply); !taken || reply.bytes.empty())
       return taken;
     offset += std::ssize(reply.bytes);
     end = std::min(end, reply.size);
@@ -41,20 +42,22 @@ status remote_store::read_pieces(const model::blob_scope& scope, const std::stri
 result<std::string> remote_store::read(const model::blob_scope& scope, const std::string& sha256,
                                        std::int64_t offset, std::int64_t length) {
   std::string bytes;
-  const auto done = read_pieces(scope, sha256, offset, length, [&](std::string_view piece) {
-    bytes += piece;
+  const auto done = read_pieces(scope, sha256, offset, length, [&](const store_reply& piece) {
+    bytes += piece.bytes;
     return status{unit{}};
   });
   return done ? result<std::string>{std::move(bytes)} : done.error();
 }
 
 status remote_store::fetch(const model::blob_scope& scope, const std::string& sha256, int fd) {
-  blobs::sha256_hasher hasher;
-  auto done = read_pieces(scope, sha256, 0, model::blob_max_bytes, [&](std::string_view piece) {
-    hasher.add(piece);
-    return blobs::write_fully(fd, "a copy of blob " + sha256, piece);
+  std::optional<blobs::content_check> check;
+  auto done = read_pieces(scope, sha256, 0, model::blob_max_bytes, [&](const store_reply& piece) {
+    if (!check)
+      check.emplace(sha256, piece.checksum);
+    check->add(piece.bytes);
+    return blobs::write_fully(fd, "a copy of blob " + sha256, piece.bytes);
   });
-  if (done && hasher.finish() != sha256)
+  if (done && !check->matches())
     return error{ec::corrupt, fmt::format("the bytes of blob {} do not match its digest", sha256)};
   return done;
 }

@@ -32,7 +32,7 @@ private:
   using piece_source = std::function<result<std::string>(std::int64_t offset)>;
 
   status read_pieces(const model::blob_scope& scope, const std::string& sha256, std::int64_t offset,
-                     std::int64_t length, const std::function<status(std::string_view)>& sink);
+                     std::int64_t length, const std::function<status(const store_reply&)>& sink);
   result<model::blob_ref> upload(const model::blob_scope& scope, std::int64_t size,
                                  const std::string& source_id, const piece_source& source);
 

@@ -45,8 +45,8 @@ public:
   /// Makes sure that the objects of the scope will be deleted with it.
   status prepare_for_objects(const model::blob_scope& scope) const;
 
-  status record_object(const model::blob_scope& scope, const std::string& sha256,
-                       std::int64_t size) const;
+  status record_object(const model::blob_scope& scope, const std::string& sha256, std::int64_t size,
+                       const std::string& checksum = {}) const;
 
   status confirm_deletion(engine::shard_no shard, engine::blob_objects_deleted deleted) const;
 

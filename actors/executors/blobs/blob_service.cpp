@@ -42,7 +42,13 @@ blob_service::blob_service(catalog_deps catalog, std::unique_ptr<object_store> o
                            std::unique_ptr<staging_area> staging)
   : catalog_(std::move(catalog)),
     objects_(std::move(objects)),
-    staging_(std::move(staging)) {}
+    staging_(std::move(staging)),
+    read_ahead_(std::bind_front(&object_store::read, objects_.get())) {}
+
+void blob_service::discard_abandoned() {
+  staging_->discard_abandoned();
+  read_ahead_.discard_idle();
+}
 
 void blob_service::stop() {
   stopping_ = true;
@@ -69,13 +75,21 @@ result<stored_blob> blob_service::find(const model::blob_scope& scope, const std
   TUTTI_TRY(check_blob_name(scope, sha256));
   const auto manifest = TUTTI_TRY(catalog_.find(scope, sha256));
   if (manifest)
-    return stored_blob{scope, sha256, manifest->size, manifest->is_object};
+    return stored_blob{scope, sha256, manifest->size, manifest->is_object, manifest->checksum};
   const auto ok = catalog_.check_scope(scope);
   return ok ? blob_not_found(scope, sha256) : ok.error();
 }
 
+result<std::string> blob_service::read_object(const stored_blob& blob, std::int64_t offset,
+                                              std::int64_t length, std::int64_t end) {
+  const auto key = object_key(blob.scope, blob.sha256);
+  return objects_->has_latency()
+           ? read_ahead_.read(key, offset, length, std::clamp(end, offset + length, blob.size))
+           : objects_->read(key, offset, length);
+}
+
 result<std::string> blob_service::read_range(const stored_blob& blob, std::int64_t offset,
-                                             std::int64_t length) {
+                                             std::int64_t length, std::int64_t end) {
   if (offset < 0)
     return bad_request("the offset in a blob must not be negative");
   length = std::min(length, blob.size - offset);
@@ -88,7 +102,7 @@ result<std::string> blob_service::read_range(const stored_blob& blob, std::int64
                    "blob-store on all nodes",
                    blob.sha256, model::to_string(blob.scope))},
       error_reason::blob_store_unavailable));
-  auto bytes = blob.is_object ? objects_->read(object_key(blob.scope, blob.sha256), offset, length)
+  auto bytes = blob.is_object ? read_object(blob, offset, length, end)
                               : catalog_.read_rows(blob.scope, blob.sha256, offset, length);
   if (bytes && std::ssize(*bytes) == length) {
     counters_.read_bytes += length;
@@ -117,15 +131,15 @@ result<std::string> blob_service::read(const model::blob_scope& scope, const std
 status blob_service::fetch(const model::blob_scope& scope, const std::string& sha256, int fd) {
   constexpr std::int64_t piece_bytes = std::int64_t{4} << 20U;
   const auto blob = TUTTI_TRY(find(scope, sha256));
-  sha256_hasher hasher;
+  content_check check{sha256, blob.checksum};
   for (std::int64_t offset = 0; offset < blob.size; offset += piece_bytes) {
     if (stopping_)
       return error{ec::unavailable, "this node is shutting down"};
-    const auto bytes = TUTTI_TRY(read_range(blob, offset, piece_bytes));
+    const auto bytes = TUTTI_TRY(read_range(blob, offset, piece_bytes, blob.size));
     TUTTI_TRY(write_fully(fd, "a copy of blob " + sha256, bytes));
-    hasher.add(bytes);
+    check.add(bytes);
   }
-  if (hasher.finish() != sha256)
+  if (!check.matches())
     return count_failure(blob_data_lost(scope, sha256, "its bytes have another digest"));
   return unit{};
 }
@@ -255,7 +269,8 @@ status blob_service::check_capacity(const model::blob_scope& scope, std::int64_t
                                   "without a blob store; set the option blob-store on all nodes",
                                   size, engine::row_blob_max_bytes >> 20U)},
       error_reason::blob_store_required, {{"size", size}, {"limit", engine::row_blob_max_bytes}});
-  return unit{};
+  // The shard knows whether all members can read so large a blob.
+  return size > model::protocol_5_blob_max_bytes ? catalog_.record_object(scope, {}, size) : unit{};
 }
 
 /// True if the blob is stored. An object that was lost counts as absent, so an upload repairs it.
@@ -308,7 +323,7 @@ status blob_service::commit_object(const model::blob_scope& scope, const staged_
     ok = objects_->put(object_key(scope, staged.sha256()), staged.path(), staged.size(),
                        staged.sha256());
   TUTTI_TRY(ok);
-  ok = catalog_.record_object(scope, staged.sha256(), staged.size());
+  ok = catalog_.record_object(scope, staged.sha256(), staged.size(), staged.checksum());
   // The instance was removed during the upload, so its directory may have been deleted already.
   if (!ok && ok.error().code == ec::not_found)
     TUTTI_TRY(delete_objects(scope));

@@ -2,6 +2,7 @@
 
 #include "actors/executors/blobs/blob_catalog.hpp"
 #include "actors/executors/blobs/object_store.hpp"
+#include "actors/executors/blobs/read_ahead.hpp"
 #include "actors/executors/blobs/staging.hpp"
 #include "runtime/engine/blob/client.hpp"
 
@@ -16,6 +17,7 @@ struct stored_blob {
   std::string sha256{};
   std::int64_t size = 0;
   bool is_object = false;
+  std::string checksum{}; ///< for a `content_check`
 };
 
 struct upload_piece {
@@ -63,8 +65,14 @@ public:
 
   result<stored_blob> find(const model::blob_scope& scope, const std::string& sha256);
 
-  /// Returns fewer than `length` bytes only at the end of the blob.
-  result<std::string> read_range(const stored_blob& blob, std::int64_t offset, std::int64_t length);
+  /// Returns fewer than `length` bytes only at the end of the blob. A caller that will continue
+  /// with the next bytes passes where it will stop as `end`, so that they are requested in
+  /// parallel.
+  result<std::string> read_range(const stored_blob& blob, std::int64_t offset, std::int64_t length,
+                                 std::int64_t end = 0);
+
+  /// Frees what abandoned uploads and reads hold. Call it every few seconds.
+  void discard_abandoned();
 
   /// A piece at another offset than the next one changes nothing. After a failure other than a
   /// wrong digest, the same piece can be sent again.
@@ -89,6 +97,8 @@ private:
   result<model::blob_ref> store(const model::blob_scope& scope, std::int64_t size,
                                 const piece_reader& source, bool is_log = false);
   result<model::blob_ref> store_from(const model::blob_scope& scope, int fd, bool is_log);
+  result<std::string> read_object(const stored_blob& blob, std::int64_t offset, std::int64_t length,
+                                  std::int64_t end);
   result<upload_progress> continue_upload(const upload_piece& piece,
                                           std::unique_ptr<staged_blob>& staged);
   status check_capacity(const model::blob_scope& scope, std::int64_t size) const;
@@ -105,6 +115,7 @@ private:
   std::unique_ptr<staging_area> staging_;
   blob_counters counters_;
   std::atomic<bool> stopping_{false};
+  read_ahead read_ahead_; ///< last: its threads use `objects_`
 };
 
 } // namespace tutti::blobs

@@ -23,13 +23,14 @@ constexpr std::size_t identity_response_max_bytes = 65'536;
 // -- settings -------------------------------------------------------------------------------------
 
 result<identity_settings> web_identity_settings(const std::string& endpoint,
+                                                const std::string& role_arn,
                                                 const std::string& region,
                                                 const variable_reader& variables) {
   identity_settings settings{
     .source = identity_kind::web_identity,
     .url = first_setting(endpoint, {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"}, variables),
     .token_file = first_setting({}, {"AWS_WEB_IDENTITY_TOKEN_FILE"}, variables),
-    .role_arn = first_setting({}, {"AWS_ROLE_ARN"}, variables),
+    .role_arn = first_setting(role_arn, {"AWS_ROLE_ARN"}, variables),
     .session_name = first_setting({}, {"AWS_ROLE_SESSION_NAME"}, variables)};
   if (settings.token_file.empty() || settings.role_arn.empty())
     return bad_request("s3-identity web-identity needs the variables AWS_ROLE_ARN and "
@@ -237,7 +238,7 @@ private:
 
 } // namespace
 
-result<identity_settings> identity_settings_of(const config::blob_options& options,
+result<identity_settings> identity_settings_of(const config::s3_location& options,
                                                const std::string& region,
                                                const variable_reader& variables) {
   const auto& endpoint = options.s3_identity_endpoint;
@@ -245,7 +246,7 @@ result<identity_settings> identity_settings_of(const config::blob_options& optio
                     ? container_identity_settings(endpoint, variables)
                   : options.s3_identity == "instance"
                     ? instance_identity_settings(endpoint, variables)
-                    : web_identity_settings(endpoint, region, variables);
+                    : web_identity_settings(endpoint, options.role_arn, region, variables);
   TUTTI_TRY(settings);
   const auto& url = settings->url;
   auto host = remote::host_of(url);

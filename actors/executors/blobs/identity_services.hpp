@@ -15,7 +15,7 @@ struct role_credentials {
 
 /// Completes the options from the `AWS_*` variables. It contacts no service.
 /// @pre `s3_identity` is not `keys`
-result<identity_settings> identity_settings_of(const config::blob_options& options,
+result<identity_settings> identity_settings_of(const config::s3_location& options,
                                                const std::string& region,
                                                const variable_reader& variables);
 

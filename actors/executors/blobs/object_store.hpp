@@ -35,6 +35,9 @@ public:
   /// Deletes a limited number of the objects below `WORKFLOW/INSTANCE`. True if none is left.
   virtual result<bool> erase_some(const std::string& directory) = 0;
 
+  /// Whether it pays to read ahead. For files, the kernel does that.
+  virtual bool has_latency() const { return false; }
+
   /// Makes calls in progress fail soon.
   virtual void stop() {}
 };

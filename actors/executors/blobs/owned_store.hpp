@@ -49,6 +49,8 @@ public:
   result<bool> erase_some(const std::string& directory) override;
   void stop() override;
 
+  bool has_latency() const override { return store_->has_latency(); }
+
 private:
   /// False if the store stays without a marker, and may be used until another one is marked.
   result<bool> check_owner();

@@ -1,6 +1,5 @@
 #include "actors/executors/blobs/s3_client.hpp"
 
-#include "actors/executors/blobs/file_io.hpp"
 #include "actors/executors/blobs/parallel_calls.hpp"
 #include "actors/executors/blobs/s3_exchange.hpp"
 #include "actors/executors/blobs/sha256.hpp"
@@ -12,10 +11,8 @@
 #include <boost/property_tree/xml_parser.hpp>
 
 #include <fmt/format.h>
-#include <openssl/evp.h>
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <random>
 #include <sstream>
@@ -25,46 +22,10 @@ namespace tutti::blobs {
 
 namespace {
 
-constexpr long s3_status_partial = 206;
-constexpr long s3_status_moved = 301;
-constexpr long s3_status_bad_request = 400;
-constexpr long s3_status_not_found = 404;
-constexpr long s3_status_wrong_method = 405;
-constexpr long s3_status_past_end = 416;
-constexpr long s3_status_internal_error = 500;
-constexpr long s3_status_not_implemented = 501;
-constexpr long s3_status_no_space = 507;
-
-std::string describe_s3_error(const s3_document& details) {
-  return details.get("Code", "") + ": " + details.get("Message", "");
-}
-
-std::string s3_error_code(const s3_response& response) {
-  const auto details = parse_s3_document(response.body, "Error");
-  return details ? details->get("Code", "") : "";
-}
-
-error s3_failure(const s3_request& request, const s3_response& response) {
-  const auto subject = fmt::format("S3 request {} {}", request.method,
-                                   request.url.substr(0, request.url.find('?')));
-  if (response.status == 0)
-    return {ec::unavailable, fmt::format("{} failed: {}", subject, response.failure)};
-  const auto details = parse_s3_document(response.body, "Error");
-  const auto code = details ? details->get("Code", "") : "";
-  auto message = fmt::format("{} returned status {}", subject, response.status);
-  if (details)
-    message += fmt::format(" ({})", describe_s3_error(*details));
-  if (response.status == s3_status_moved || code == "AuthorizationHeaderMalformed"
-      || code == "IllegalLocationConstraintException")
-    message += "; set s3-region to the region of the bucket";
-  if (code == "NoSuchKey" || (request.method == "HEAD" && response.status == s3_status_not_found))
-    return {ec::not_found, std::move(message)};
-  const auto is_full = response.status == s3_status_no_space || code.ends_with("QuotaExceeded");
-  return {is_full ? ec::disk_full : ec::unavailable, std::move(message)};
-}
-
 /// S3 can fail after it has sent status 200. The body is then an error, or is cut off.
 bool has_late_error(const s3_request& request, const s3_response& response) {
+  if (response.is_success() && !request.result_element.empty())
+    return !parse_s3_document(response.body, request.result_element.c_str());
   const auto body = trimmed(response.body);
   if (!response.is_success() || !request.range.empty()
       || !(body.starts_with("<?xml") || body.starts_with("<Error")))
@@ -91,27 +52,6 @@ bool has_outdated_credentials(const s3_request& request, const s3_response& resp
   return code == "ExpiredToken" || code == "TokenRefreshRequired" || code == "InvalidToken"
          || code == "InvalidAccessKeyId"
          || (request.method == "HEAD" && response.status == s3_status_bad_request);
-}
-
-/// The header `Content-MD5`, which buckets with Object Lock require and all services accept.
-result<std::string> content_md5_of(int fd, std::int64_t size) {
-  constexpr std::int64_t piece_bytes = std::int64_t{1} << 20U;
-  // It only detects damage in transit, so it need not come from a provider for FIPS.
-  const std::unique_ptr<EVP_MD, void (*)(EVP_MD*)> method{EVP_MD_fetch(nullptr, "MD5", "-fips"),
-                                                          EVP_MD_free};
-  const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> context{EVP_MD_CTX_new(),
-                                                                   EVP_MD_CTX_free};
-  if (!method || !context || EVP_DigestInit_ex(context.get(), method.get(), nullptr) != 1)
-    return std::string{};
-  for (std::int64_t offset = 0; offset < size; offset += piece_bytes) {
-    const auto piece
-      = TUTTI_TRY(read_at(fd, "an upload", offset, std::min(piece_bytes, size - offset)));
-    EVP_DigestUpdate(context.get(), piece.data(), piece.size());
-  }
-  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
-  unsigned length = 0;
-  EVP_DigestFinal_ex(context.get(), digest.data(), &length);
-  return to_base64(std::string{digest.begin(), digest.begin() + length});
 }
 
 s3_request batch_deletion(const std::string& bucket_url, const std::vector<std::string>& keys) {
@@ -143,22 +83,6 @@ std::string s3_client::url_of(const std::string& key) const {
   for (const auto& c : key)
     url += c == '/' ? "/" : client::percent_encode({&c, 1});
   return url;
-}
-
-status s3_client::put(const std::string& key, int fd, std::int64_t size,
-                      const std::string& sha256) {
-  const auto checksum = TUTTI_TRY(content_md5_of(fd, size));
-  s3_request request{.method = "PUT",
-                     .url = url_of(key),
-                     .headers
-                     = {{"content-md5", checksum},
-                        {"x-amz-server-side-encryption", settings_.encryption},
-                        {"x-amz-server-side-encryption-aws-kms-key-id", settings_.kms_key}},
-                     .file = fd,
-                     .file_size = size};
-  std::erase_if(request.headers, [](const auto& header) { return header.second.empty(); });
-  const auto response = send(request, sha256);
-  return response ? status{unit{}} : response.error();
 }
 
 result<std::int64_t> s3_client::size_of(const std::string& key) {
@@ -275,7 +199,8 @@ result<s3_response> s3_client::send_with_retries(const s3_request& request,
                                            : is_retryable(*response, s3_error_code(*response));
     // An endpoint that has never responded is more likely mistyped than busy.
     const auto has_time = (attempt < attempts_min && !response->timed_out)
-                          || (has_responded_ && std::chrono::steady_clock::now() < deadline);
+                          || (has_responded_ && !request.is_cleanup
+                              && std::chrono::steady_clock::now() < deadline);
     if (!may_succeed || !has_time || !wait_for_retry(attempt))
       return response;
   }
@@ -301,8 +226,9 @@ result<s3_response> s3_client::send_once(s3_request request, const std::string& 
 result<s3_credentials> s3_client::credentials() {
   if (identity_)
     return identity_->credentials(stopping_);
-  return settings_.credentials_file.empty() ? settings_.credentials
-                                            : read_s3_credentials(settings_.credentials_file);
+  return settings_.credentials_file.empty()
+           ? settings_.credentials
+           : read_s3_credentials(settings_.credentials_file, settings_.profile);
 }
 
 /// False if the client is stopped meanwhile.

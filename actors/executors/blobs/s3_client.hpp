@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -14,6 +15,17 @@ namespace tutti::blobs {
 
 struct s3_request;
 struct s3_response;
+
+/// Where some bytes of an upload are.
+struct file_position {
+  int fd = -1;
+  std::int64_t offset = 0;
+};
+
+/// Provides a range of an upload, which must stay valid until the next call. The ranges are
+/// ascending and adjacent.
+using upload_source
+  = std::function<result<file_position>(std::int64_t offset, std::int64_t length)>;
 
 /// A client for one S3 bucket. Thread-safe; all calls block. It reuses connections, and retries
 /// the failures that the AWS SDKs retry, with exponential backoff and jitter.
@@ -30,8 +42,10 @@ public:
 
   explicit s3_client(s3_settings settings);
 
-  /// Uploads the first `size` bytes of a file, at most 5 GiB. The service verifies the digest.
-  status put(const std::string& key, int fd, std::int64_t size, const std::string& sha256);
+  /// Uploads an object atomically: a large one in parallel parts, which are retried one by one, and
+  /// discarded after a failure. `sha256` saves a pass over a small one, and may be empty.
+  status put(const std::string& key, std::int64_t size, const upload_source& source,
+             const std::string& sha256);
 
   result<std::int64_t> size_of(const std::string& key);
 
@@ -52,6 +66,14 @@ private:
   using curl_handle = std::unique_ptr<void, void (*)(void*)>;
 
   std::string url_of(const std::string& key) const;
+  result<s3_response> put_range(s3_request request, file_position start, std::int64_t size,
+                                std::string sha256);
+  result<std::string> start_multipart(const std::string& key);
+  result<std::vector<std::string>> put_parts(const std::string& key, const std::string& upload,
+                                             std::int64_t size, const upload_source& source);
+  status complete_multipart(const std::string& key, const std::string& upload, std::int64_t size,
+                            const std::vector<std::string>& etags);
+  void abort_multipart(const std::string& key, const std::string& upload);
   status erase_one_by_one(const std::vector<std::string>& keys);
   result<s3_response> send(const s3_request& request, const std::string& body_sha256);
   result<s3_response> send_with_retries(const s3_request& request, const std::string& body_sha256);

@@ -24,7 +24,7 @@ constexpr long s3_buffer_bytes = 512L << 10U;
 struct s3_transfer {
   const s3_request& request;
   const std::atomic<bool>& stopping;
-  std::int64_t file_offset = 0;
+  std::int64_t sent_bytes = 0;
   std::string received{};
 };
 
@@ -41,19 +41,20 @@ std::size_t on_s3_data(const char* data, std::size_t, std::size_t count, void* c
 
 std::size_t on_s3_upload(char* buffer, std::size_t, std::size_t capacity, void* context) {
   auto& transfer = *static_cast<s3_transfer*>(context);
-  const auto left = static_cast<std::size_t>(transfer.request.file_size - transfer.file_offset);
+  const auto left = static_cast<std::size_t>(transfer.request.file_size - transfer.sent_bytes);
   if (left == 0)
     return 0;
   const auto count = ::pread(transfer.request.file, buffer, std::min(capacity, left),
-                             transfer.file_offset);
+                             transfer.request.file_offset + transfer.sent_bytes);
   if (count <= 0)
     return CURL_READFUNC_ABORT;
-  transfer.file_offset += count;
+  transfer.sent_bytes += count;
   return static_cast<std::size_t>(count);
 }
 
 int on_s3_progress(void* context, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
-  return static_cast<s3_transfer*>(context)->stopping ? 1 : 0;
+  const auto& transfer = *static_cast<s3_transfer*>(context);
+  return transfer.stopping && !transfer.request.is_cleanup ? 1 : 0;
 }
 
 status set_s3_proxy(CURL* easy, const s3_route& route) {
@@ -78,7 +79,6 @@ void set_s3_connection(CURL* easy, const s3_route& route) {
   curl_easy_setopt(easy, CURLOPT_USERAGENT, "tutti");
   curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
   curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT, s3_connect_timeout_s);
-  curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1L);
   curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, s3_stall_timeout_s);
   if (!route.ca_file.empty())
     curl_easy_setopt(easy, CURLOPT_CAINFO, route.ca_file.c_str());
@@ -92,6 +92,7 @@ void set_s3_transfer(CURL* easy, s3_transfer& transfer) {
   curl_easy_setopt(easy, CURLOPT_XFERINFODATA, &transfer);
   curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
   curl_easy_setopt(easy, CURLOPT_TIMEOUT, request.timeout_s);
+  curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, request.timeout_s == 0 ? 1L : 0L);
   if (request.method == "PUT") {
     curl_easy_setopt(easy, CURLOPT_UPLOAD, 1L);
     curl_easy_setopt(easy, CURLOPT_UPLOAD_BUFFERSIZE, s3_buffer_bytes);
@@ -150,6 +151,9 @@ result<s3_response> perform_s3_request(const s3_connection& connection, const s3
     curl_easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &response.status);
     curl_easy_getinfo(handle, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
     response.content_length = length;
+    if (curl_header* etag = nullptr;
+        curl_easy_header(handle, "ETag", 0, CURLH_HEADER, -1, &etag) == CURLHE_OK)
+      response.etag = etag->value;
     response.body = std::move(transfer.received);
   } else {
     response.failure = detail.front() != '\0' ? detail.data() : curl_easy_strerror(code);
@@ -169,6 +173,35 @@ std::optional<s3_document> parse_s3_document(const std::string& xml, const char*
   } catch (const boost::property_tree::ptree_error&) {
     return std::nullopt;
   }
+}
+
+std::string describe_s3_error(const s3_document& details) {
+  return details.get("Code", "") + ": " + details.get("Message", "");
+}
+
+std::string s3_error_code(const s3_response& response) {
+  const auto details = parse_s3_document(response.body, "Error");
+  return details ? details->get("Code", "") : "";
+}
+
+error s3_failure(const s3_request& request, const s3_response& response) {
+  const auto subject = fmt::format("S3 request {} {}", request.method,
+                                   request.url.substr(0, request.url.find('?')));
+  if (response.status == 0)
+    return {ec::unavailable, fmt::format("{} failed: {}", subject, response.failure)};
+  const auto details = parse_s3_document(response.body, "Error");
+  const auto code = details ? details->get("Code", "") : "";
+  auto message = fmt::format("{} returned status {}", subject, response.status);
+  if (details)
+    message += fmt::format(" ({})", describe_s3_error(*details));
+  if (response.status == s3_status_moved || code == "AuthorizationHeaderMalformed"
+      || code == "IllegalLocationConstraintException")
+    message += "; add ?region=NAME with the region of the bucket to this location, or set the "
+               "default s3-region";
+  if (code == "NoSuchKey" || (request.method == "HEAD" && response.status == s3_status_not_found))
+    return {ec::not_found, std::move(message)};
+  const auto is_full = response.status == s3_status_no_space || code.ends_with("QuotaExceeded");
+  return {is_full ? ec::disk_full : ec::unavailable, std::move(message)};
 }
 
 bool is_retryable(const s3_response& response, std::string_view code) {

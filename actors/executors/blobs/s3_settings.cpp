@@ -16,12 +16,6 @@ namespace tutti::blobs {
 
 namespace {
 
-bool is_s3_name(std::string_view name) {
-  return !name.empty() && std::all_of(name.begin(), name.end(), [](char c) {
-    return is_digit(c) || (lower(c) >= 'a' && lower(c) <= 'z') || c == '-' || c == '.' || c == '_';
-  });
-}
-
 bool is_printable_ascii(std::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char c) { return c > ' ' && c <= '~'; });
 }
@@ -58,20 +52,38 @@ std::map<std::string, s3_credentials> parse_s3_profiles(std::string text) {
   return profiles;
 }
 
-/// Amazon's wildcard certificate does not cover a bucket name with dots.
-std::string bucket_url_of(std::string_view endpoint, const std::string& bucket,
-                          const std::string& region) {
-  if (!endpoint.empty())
-    return fmt::format("{}/{}", trimmed(endpoint, "/"), bucket);
-  if (bucket.find('.') != std::string::npos)
-    return fmt::format("https://s3.{}.{}/{}", region, aws_domain_of(region), bucket);
-  return fmt::format("https://{}.s3.{}.{}", bucket, region, aws_domain_of(region));
+result<std::string> bucket_url_of(const config::s3_location& location, const std::string& region,
+                                  const variable_reader& variables) {
+  auto endpoint = first_setting(location.s3_endpoint, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"},
+                                variables);
+  const auto is_amazon = endpoint.empty() || endpoint == config::amazon_endpoint;
+  endpoint = is_amazon ? fmt::format("https://s3.{}.{}", region, aws_domain_of(region))
+                       : std::string{trimmed(endpoint, "/")};
+  const auto host = remote::host_of(endpoint);
+  if (!host || !(endpoint.starts_with("http://") || endpoint.starts_with("https://"))
+      || endpoint.find_first_of("@?#") != std::string::npos)
+    return bad_request("s3-endpoint must be a URL such as https://minio.example.com:9000, without "
+                       "a login or a query");
+  // Amazon's wildcard certificate does not cover a bucket name with dots.
+  const auto is_virtual = location.addressing.empty()
+                            ? is_amazon && location.bucket.find('.') == std::string::npos
+                            : location.addressing == "virtual";
+  if (!is_virtual)
+    return endpoint + '/' + location.bucket;
+  if (host->find(':') != std::string::npos
+      || host->find_first_not_of("0123456789.") == std::string::npos)
+    return bad_request(fmt::format("addressing=virtual needs an endpoint with a host name, but {} "
+                                   "is an IP address; use addressing=path",
+                                   *host));
+  return endpoint.insert(endpoint.find("//") + 2, location.bucket + '.');
 }
 
-result<s3_credentials> access_key_of(const config::blob_options& options,
+result<s3_credentials> access_key_of(const config::s3_location& location,
                                      const variable_reader& variables) {
-  if (!options.s3_credentials_file.empty())
-    return read_s3_credentials(options.s3_credentials_file);
+  if (!location.s3_credentials_file.empty())
+    return read_s3_credentials(location.s3_credentials_file, location.profile);
+  if (!location.profile.empty())
+    return bad_request("the setting profile of an S3 location needs a credentials-file");
   s3_credentials keys{first_setting({}, {"AWS_ACCESS_KEY_ID"}, variables),
                       first_setting({}, {"AWS_SECRET_ACCESS_KEY"}, variables),
                       first_setting({}, {"AWS_SESSION_TOKEN"}, variables)};
@@ -81,14 +93,15 @@ result<s3_credentials> access_key_of(const config::blob_options& options,
   return checked_credentials(std::move(keys), "the environment");
 }
 
-status set_s3_credentials(s3_settings& settings, const config::blob_options& options,
+status set_s3_credentials(s3_settings& settings, const config::s3_location& location,
                           const variable_reader& variables) {
-  if (options.s3_identity != "keys") {
-    settings.identity = TUTTI_TRY(identity_settings_of(options, settings.region, variables));
+  if (location.s3_identity != "keys") {
+    settings.identity = TUTTI_TRY(identity_settings_of(location, settings.region, variables));
     return unit{};
   }
-  auto keys = TUTTI_TRY(access_key_of(options, variables));
-  settings.credentials_file = options.s3_credentials_file;
+  auto keys = TUTTI_TRY(access_key_of(location, variables));
+  settings.credentials_file = location.s3_credentials_file;
+  settings.profile = location.profile;
   if (settings.credentials_file.empty())
     settings.credentials = std::move(keys);
   return unit{};
@@ -96,60 +109,42 @@ status set_s3_credentials(s3_settings& settings, const config::blob_options& opt
 
 } // namespace
 
-result<s3_location> parse_s3_url(std::string_view url) {
-  constexpr std::string_view scheme = "s3://";
-  const auto parts = url.starts_with(scheme) ? split_list(url.substr(scheme.size()), '/')
-                                             : std::vector<std::string>{};
-  const auto is_relative = [](const std::string& part) { return part == "." || part == ".."; };
-  if (parts.empty() || !is_s3_name(parts.front())
-      || std::any_of(parts.begin(), parts.end(), is_relative))
-    return bad_request(fmt::format("'{}' is not an S3 location; expected s3://BUCKET/PREFIX", url));
-  s3_location location{parts.front()};
-  for (std::size_t i = 1; i < parts.size(); ++i)
-    location.prefix += parts[i] + '/';
-  return location;
-}
-
-result<s3_credentials> read_s3_credentials(const std::string& file) {
+result<s3_credentials> read_s3_credentials(const std::string& file, const std::string& profile) {
   auto text = TUTTI_TRY(read_small_file(file, "s3-credentials-file"));
   const auto profiles = parse_s3_profiles(std::move(text));
-  const auto found = profiles.size() == 1 ? profiles.begin() : profiles.find("default");
+  const auto name = profile.empty() ? "default" : profile;
+  const auto found = profile.empty() && profiles.size() == 1 ? profiles.begin()
+                                                             : profiles.find(name);
   if (found == profiles.end() || found->second.access_key_id.empty()
       || found->second.secret_access_key.empty())
     return bad_request(fmt::format("s3-credentials-file {} must set aws_access_key_id and "
-                                   "aws_secret_access_key in the profile [default]",
-                                   file));
+                                   "aws_secret_access_key in the profile [{}]",
+                                   file, name));
   return checked_credentials(found->second, file);
 }
 
-result<s3_settings> s3_settings_of(const config::blob_options& options, const std::string& bucket,
+result<s3_settings> s3_settings_of(const config::s3_location& location,
                                    const variable_reader& variables) {
-  TUTTI_TRY(config::validate_s3(options));
   s3_settings settings{
-    .region = first_setting(options.s3_region, {"AWS_REGION", "AWS_DEFAULT_REGION"}, variables),
-    .route = {.ca_file = options.s3_ca_file},
-    .encryption = options.s3_encryption == "default" ? "" : options.s3_encryption,
-    .kms_key = options.s3_kms_key};
+    .region = first_setting(location.s3_region, {"AWS_REGION", "AWS_DEFAULT_REGION"}, variables),
+    .route = {.ca_file = location.s3_ca_file},
+    .encryption = location.s3_encryption == "default" ? "" : location.s3_encryption,
+    .kms_key = location.s3_kms_key};
   if (settings.region.empty())
     settings.region = "us-east-1";
-  if (!is_s3_name(settings.region))
+  if (!config::is_s3_name(settings.region))
     return bad_request(
       fmt::format("s3-region is '{}'; expected a name such as eu-west-1", settings.region));
   if (!is_printable_ascii(settings.kms_key))
     return bad_request("s3-kms-key has a space or a non-ASCII character");
-  const auto endpoint = first_setting(options.s3_endpoint,
-                                      {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}, variables);
-  settings.bucket_url = bucket_url_of(endpoint, bucket, settings.region);
-  const auto& url = settings.bucket_url;
-  auto host = remote::host_of(url);
-  if (!host || !(url.starts_with("http://") || url.starts_with("https://"))
-      || url.find_first_of("@?#") != std::string::npos)
-    return bad_request("s3-endpoint must be a URL such as https://minio.example.com:9000, without "
-                       "a login or a query");
+  settings.bucket_url = TUTTI_TRY(bucket_url_of(location, settings.region, variables));
+  auto host = remote::host_of(settings.bucket_url);
+  if (!host)
+    return bad_request(settings.bucket_url + " has no valid host name; use addressing=path");
   settings.route.host = std::move(*host);
-  TUTTI_TRY(set_s3_credentials(settings, options, variables));
-  if (!options.s3_ca_file.empty() && !std::ifstream{options.s3_ca_file})
-    return bad_request(fmt::format("s3-ca-file {} cannot be read", options.s3_ca_file));
+  TUTTI_TRY(set_s3_credentials(settings, location, variables));
+  if (!location.s3_ca_file.empty() && !std::ifstream{location.s3_ca_file})
+    return bad_request(fmt::format("s3-ca-file {} cannot be read", location.s3_ca_file));
   return settings;
 }
 

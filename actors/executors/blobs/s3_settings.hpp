@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/executors/http/outbound_proxy.hpp"
-#include "config/options/blob_options.hpp"
+#include "config/options/s3_location.hpp"
 #include "runtime/base/error.hpp"
 
 #include <chrono>
@@ -52,28 +52,21 @@ struct s3_settings {
   std::optional<identity_settings> identity{};
   std::string credentials_file{}; ///< read for each request, so that keys can be rotated
   s3_credentials credentials{};
+  std::string profile{};    ///< in `credentials_file`
   std::string encryption{}; ///< empty: that of the bucket
   std::string kms_key{};
   /// For how long a request is repeated after its first three attempts.
   std::chrono::milliseconds retry_period{0};
 };
 
-struct s3_location {
-  std::string bucket{};
-  std::string prefix{}; ///< empty, or ends with a slash
-};
-
 using variable_reader = std::function<std::optional<std::string>(const std::string&)>;
 
-/// Parses `s3://BUCKET/PREFIX`.
-result<s3_location> parse_s3_url(std::string_view url);
-
-/// Completes the options from the `AWS_*` variables, and checks that there are credentials.
-result<s3_settings> s3_settings_of(const config::blob_options& options, const std::string& bucket,
+/// Completes a location from the `AWS_*` variables, and checks that there are credentials.
+result<s3_settings> s3_settings_of(const config::s3_location& location,
                                    const variable_reader& variables);
 
-/// Reads the profile `default`, or the only one, from a file like `~/.aws/credentials`.
-result<s3_credentials> read_s3_credentials(const std::string& file);
+/// Reads a file like `~/.aws/credentials`. The empty profile means `default`, or the only one.
+result<s3_credentials> read_s3_credentials(const std::string& file, const std::string& profile);
 
 /// The option, or else the first of the variables that is not empty.
 std::string first_setting(std::string option, std::initializer_list<const char*> names,

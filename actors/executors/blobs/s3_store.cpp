@@ -23,6 +23,10 @@ result<T> with_store_reason(result<T> outcome) {
   return outcome;
 }
 
+upload_source whole_file_source(int fd) {
+  return [fd](std::int64_t offset, std::int64_t) { return file_position{fd, offset}; };
+}
+
 class s3_store final : public markable_store {
 public:
   s3_store(std::unique_ptr<s3_client> client, std::string prefix)
@@ -34,7 +38,8 @@ public:
     const worker::unique_fd fd{::open(file.c_str(), O_RDONLY | O_CLOEXEC)};
     if (!fd)
       return file_error("open", file.native(), errno);
-    return with_store_reason(client_->put(prefix_ + key, fd.get(), size, sha256));
+    return with_store_reason(
+      client_->put(prefix_ + key, size, whole_file_source(fd.get()), sha256));
   }
 
   result<std::int64_t> size_of(const std::string& key) override {
@@ -68,9 +73,11 @@ public:
     const worker::unique_fd fd{::memfd_create(owner_marker, MFD_CLOEXEC)};
     TUTTI_TRY(fd ? write_fully(fd.get(), owner_marker, content)
                  : file_error("create", owner_marker, errno));
-    return with_store_reason(
-      client_->put(prefix_ + owner_marker, fd.get(), std::ssize(content), sha256_hex(content)));
+    return with_store_reason(client_->put(prefix_ + owner_marker, std::ssize(content),
+                                          whole_file_source(fd.get()), sha256_hex(content)));
   }
+
+  bool has_latency() const override { return true; }
 
   void stop() override { client_->stop(); }
 

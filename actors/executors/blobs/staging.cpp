@@ -18,6 +18,7 @@ namespace tutti::blobs {
 
 namespace {
 
+constexpr std::int64_t keyed_checksum_min_bytes = std::int64_t{8} << 20U;
 constexpr std::size_t uploads_max = 1024;
 constexpr std::chrono::minutes upload_idle_timeout{10};
 /// For a complete upload that the store did not take, so that an outage does not fill the disk.
@@ -28,7 +29,8 @@ constexpr std::chrono::seconds unstored_upload_idle_timeout{30};
 staged_blob::staged_blob(std::filesystem::path path, std::int64_t size, std::int64_t reserve_bytes)
   : path_(std::move(path)),
     size_(size),
-    reserve_bytes_(reserve_bytes) {}
+    reserve_bytes_(reserve_bytes),
+    running_checksum_(size >= keyed_checksum_min_bytes ? keyed_checksum::create() : std::nullopt) {}
 
 staged_blob::~staged_blob() {
   ::unlink(path_.c_str());
@@ -45,9 +47,13 @@ status staged_blob::append(std::string_view bytes) {
   if (const auto copy = ::fcntl(fd.get(), F_DUPFD_CLOEXEC, 0); copy < 0 || ::close(copy) != 0)
     return file_error("write", path_.native(), errno);
   hasher_.add(bytes);
+  if (running_checksum_)
+    running_checksum_->add(bytes);
   received_ += std::ssize(bytes);
-  if (received_ == size_)
+  if (received_ == size_) {
     sha256_ = hasher_.finish();
+    checksum_ = running_checksum_ ? running_checksum_->finish() : "";
+  }
   return unit{};
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/executors/blobs/sha256.hpp"
+#include "actors/executors/blobs/content_check.hpp"
 #include "runtime/base/error.hpp"
 
 #include <atomic>
@@ -38,6 +38,9 @@ public:
   /// Empty until all bytes are appended.
   const std::string& sha256() const { return sha256_; }
 
+  /// Likewise. A small blob has no `keyed_checksum`.
+  const std::string& checksum() const { return checksum_; }
+
 private:
   status check_free_space() const;
 
@@ -47,6 +50,8 @@ private:
   std::int64_t received_ = 0;
   sha256_hasher hasher_;
   std::string sha256_;
+  std::optional<keyed_checksum> running_checksum_;
+  std::string checksum_;
 };
 
 /// The staged blobs of a node, and the uploads that wait for their next piece. Thread-safe.

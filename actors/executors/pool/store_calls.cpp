@@ -10,11 +10,12 @@ namespace {
 
 result<store_reply> serve_blob_read(const store_call& call, blobs::blob_service& blobs) {
   const auto blob = TUTTI_TRY(blobs.find(call.scope, call.sha256));
-  const auto length = std::min({call.size, model::blob_piece_max_bytes, blob.size - call.offset});
-  if (call.offset < 0 || length <= 0)
+  if (call.offset < 0 || call.offset >= blob.size || call.size <= 0)
     return store_reply{.size = blob.size};
-  auto bytes = TUTTI_TRY(blobs.read_range(blob, call.offset, length));
-  return store_reply{.bytes = std::move(bytes), .size = blob.size};
+  const auto end = call.offset + std::min(call.size, blob.size - call.offset);
+  auto bytes = TUTTI_TRY(
+    blobs.read_range(blob, call.offset, std::min(call.size, model::blob_piece_max_bytes), end));
+  return store_reply{.bytes = std::move(bytes), .size = blob.size, .checksum = blob.checksum};
 }
 
 result<store_reply> serve_input_search(const store_call& call, const input_locator& locate) {

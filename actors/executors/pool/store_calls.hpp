@@ -60,6 +60,7 @@ struct store_reply {
   std::vector<std::string> directories{};
   bool is_member_unhealthy = false; ///< of the first frame, as in `heartbeat_ack`
   std::uint64_t member = 0;         ///< of the first frame: the sender. 0 before protocol 5
+  std::string checksum{};           ///< of the whole blob, for a `content_check`
 
   template <class Self = store_reply>
   static constexpr auto fields() {
@@ -70,7 +71,8 @@ struct store_reply {
                       field(7, "is_complete", &Self::is_complete), field(8, "files", &Self::files),
                       field(9, "directories", &Self::directories),
                       field(590, "is_member_unhealthy", &Self::is_member_unhealthy),
-                      field(591, "member", &Self::member));
+                      field(591, "member", &Self::member),
+                      field(1065, "checksum", &Self::checksum));
   }
 };
 

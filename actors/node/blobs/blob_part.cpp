@@ -35,11 +35,10 @@ struct blob_backend {
 };
 
 result<blob_backend> open_s3_backend(const config::node_options& options) {
-  auto location = blobs::parse_s3_url(options.blob_store);
+  auto location = config::parse_s3_location(options.blob_store, options);
   if (!location)
     return bad_request("blob-store: " + location.error().message);
-  auto settings
-    = TUTTI_TRY(blobs::s3_settings_of(options, location->bucket, config::process_environment()));
+  auto settings = TUTTI_TRY(blobs::s3_settings_of(*location, config::process_environment()));
   settings.route.proxy = proxy_of(options);
   log::info("blob-store", {{"url", settings.bucket_url + '/' + location->prefix}});
   return blob_backend{blobs::make_s3_store(std::make_unique<blobs::s3_client>(std::move(settings)),
@@ -256,7 +255,7 @@ void blob_part::collect() {
   // It logs a rejection, and whoever uses the store reports the other failures.
   if (store_ && store_->verify())
     store_->probe_after_failure();
-  service_->staging().discard_abandoned();
+  service_->discard_abandoned();
   uploads_->expire();
   // A failure ends the round. The next round starts with the next shard, so that none starves.
   status ok = unit{};

@@ -45,6 +45,13 @@ public:
     auto usage = TUTTI_TRY(usage_of(object.scope));
     if (!usage)
       return refuse(no_instance(object.scope));
+    const auto is_upgraded = all_speak(protocol_6, ctx_);
+    if (!is_upgraded && object.size > model::protocol_5_blob_max_bytes)
+      return refuse(
+        with_reason({ec::too_large,
+                     "a blob above 5 GiB needs a newer release on all members; finish the upgrade"},
+                    error_reason::blob_too_large,
+                    {{"size", object.size}, {"limit", model::protocol_5_blob_max_bytes}}));
     usage->may_have_objects = true;
     out_.answer = workflow_acted{object.scope.workflow_id, object.size, {}};
     if (object.sha256.empty()) {
@@ -57,8 +64,10 @@ public:
       return unit{};
     // An unfinished upload of rows stays counted, because its chunks stay until the purge.
     TUTTI_TRY(add(std::move(*usage), 0, object.size));
-    write_row(key,
-              blob_manifest{.size = object.size, .stored_bytes = object.size, .is_object = true});
+    write_row(key, blob_manifest{.size = object.size,
+                                 .stored_bytes = object.size,
+                                 .is_object = true,
+                                 .checksum = is_upgraded ? object.checksum : ""});
     return unit{};
   }
 

@@ -46,6 +46,7 @@ struct record_blob_object {
   model::blob_scope scope{};
   std::string sha256{};
   std::int64_t size = 0;
+  std::string checksum{}; ///< as in `blob_manifest`
 
   bool operator==(const record_blob_object&) const = default;
 
@@ -53,7 +54,7 @@ struct record_blob_object {
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "scope", &Self::scope), field(2, "sha256", &Self::sha256),
-                      field(3, "size", &Self::size));
+                      field(3, "size", &Self::size), field(1065, "checksum", &Self::checksum));
   }
 };
 

@@ -27,7 +27,7 @@ struct blob_manifest {
   std::int64_t size = 0;
   std::int64_t stored_bytes = 0;
   bool is_object = false; ///< the bytes are in the object store, and not in rows
-  // Only bundles have the rest.
+  // Only bundles have the next seven.
   time_ms upload_time = 0;
   std::int64_t first_version = 0; ///< the lowest version that uses it; 0: none
   std::int64_t last_version = 0;
@@ -35,6 +35,8 @@ struct blob_manifest {
   std::string project{};           ///< that has the bytes of this bundle; empty: the scope has them
   std::int64_t use_count = 0;      ///< of a project's blob: by deployments and by workflows
   std::int64_t first_instance = 0; ///< the lowest one that has it as a file param; 0: none
+  /// The `keyed_checksum` of a large object, since protocol 6. The API never shows it.
+  std::string checksum{};
 
   bool is_complete() const { return stored_bytes == size; }
 
@@ -51,7 +53,8 @@ struct blob_manifest {
                       field(7, "last_instance", &Self::last_instance),
                       field(740, "project", &Self::project),
                       field(741, "use_count", &Self::use_count),
-                      field(830, "first_instance", &Self::first_instance));
+                      field(830, "first_instance", &Self::first_instance),
+                      field(1065, "checksum", &Self::checksum));
   }
 };
 

@@ -32,8 +32,8 @@ constexpr std::array harmless_by_kind{
                    "service_name location "},
   harmless_options{" sqlite ", " timeout foreign_keys "},
   harmless_options{" duckdb ", " threads memory_limit access_mode "},
-  harmless_options{" s3 sqs ",
-                   " endpoint region instance_credentials anonymous server_side_encryption "},
+  harmless_options{" s3 sqs ", " endpoint region addressing instance_credentials anonymous "
+                               "server_side_encryption "},
   harmless_options{" sftp ", " host_key allow_sha1 "},
   harmless_options{" gsheets ", " endpoint "},
   harmless_options{" spark sc ",

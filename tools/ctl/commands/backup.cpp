@@ -51,9 +51,21 @@ std::string continuous_backup_text(const json_value& state) {
     return "Continuous backup is off (option backup-to).\n";
   auto text = "Node " + text_of(state, "node") + " backs up to " + one_line(text_of(state, "to"))
               + " every " + duration_text(number_of(state, "interval_ms")) + ".\n";
-  text += number_of(state, "last_backup_time") == 0
-            ? "It has not completed a backup yet.\n"
-            : "The newest backup is " + duration_text(number_of(state, "age_ms")) + " old.\n";
+  const auto& damage = member(state, "damage");
+  const auto is_damaged = text_of(damage, "repaired") == "false";
+  if (number_of(state, "last_backup_time") == 0)
+    text += is_damaged ? "No backup is known to be intact.\n"
+                       : "It has not completed a backup yet.\n";
+  else
+    text += (is_damaged ? "The newest intact backup is " : "The newest backup is ")
+            + duration_text(number_of(state, "age_ms")) + " old.\n";
+  if (const auto time = number_of(state, "last_check_time"); time != 0)
+    text += "The files were last checked at " + time_text(time) + ".\n";
+  if (damage.is_object() && !is_damaged)
+    text
+      += "Repaired damage that was found at " + time_text(number_of(damage, "time")) + ": "
+         + one_line(text_of(damage, "message"))
+         + ".\nEarlier backups may be incomplete. Check one with: tutti verify PLACE --at TIME\n";
   if (const auto failure = text_of(state, "error"); !failure.empty())
     text += "Error: " + one_line(failure) + "\n";
   return text;
@@ -94,6 +106,7 @@ command backup_command() {
             "  that PLACE does not have yet. PLACE defaults to the option backup-to.\n",
     .examples = "  tutti backup --to /mnt/backups/tutti\n"
                 "  tutti backup --to s3://backups/tutti --retention 30d\n"
+                "  tutti backup --to 's3://offsite/tutti?region=eu-north-1&profile=offsite'\n"
                 "  tutti backup list --from /mnt/backups/tutti\n",
     .run = take_backup,
     .subcommands = {{.name = "list",

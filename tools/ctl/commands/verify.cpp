@@ -41,7 +41,12 @@ status verify_backup_location(const invocation& call, const std::string& locatio
   auto text = "Backup " + contents.content.name + " (" + time_text(name.time)
               + ") is complete and consistent.\n" + missing_blobs_text(contents.missing_blob_count);
   if (!call.given.has("at")) {
-    const auto count = TUTTI_TRY(backup::verify_all_files(*source));
+    const auto checked = backup::verify_all_files(*source);
+    if (!checked && checked.error().code == ec::corrupt)
+      return error{ec::corrupt, checked.error().message + "; the newest backup, "
+                                  + contents.content.name + ", is intact"};
+    TUTTI_TRY(checked);
+    const auto count = *checked;
     summary["backups"] = count;
     text += "The files of " + counted(count, "backup") + " are intact.\n";
   }

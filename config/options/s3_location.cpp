@@ -1,0 +1,182 @@
+#include "config/options/s3_location.hpp"
+
+#include "runtime/base/list_text.hpp"
+#include "runtime/base/text.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <map>
+#include <vector>
+
+namespace tutti::config {
+
+namespace {
+
+constexpr std::string_view s3_scheme = "s3://";
+
+struct location_setting {
+  std::string_view name;
+  std::string s3_location::*member;
+};
+
+constexpr auto location_settings = std::to_array<location_setting>({
+  {"region", &s3_location::s3_region},
+  {"endpoint", &s3_location::s3_endpoint},
+  {"addressing", &s3_location::addressing},
+  {"ca-file", &s3_location::s3_ca_file},
+  {"credentials-file", &s3_location::s3_credentials_file},
+  {"profile", &s3_location::profile},
+  {"identity", &s3_location::s3_identity},
+  {"identity-endpoint", &s3_location::s3_identity_endpoint},
+  {"role-arn", &s3_location::role_arn},
+  {"encryption", &s3_location::s3_encryption},
+  {"kms-key", &s3_location::s3_kms_key},
+});
+
+using location_query = std::map<std::string, std::string, std::less<>>;
+
+error keys_in_location() {
+  return bad_request("an S3 location must not contain keys or a login, because it is stored and "
+                     "shown; name a file with ?credentials-file=FILE");
+}
+
+error unknown_location_setting(const std::string& name) {
+  for (const auto* word : {"secret", "access", "token", "password"})
+    if (lower(name).find(word) != std::string::npos)
+      return keys_in_location();
+  std::array<std::string_view, location_settings.size()> names;
+  std::ranges::transform(location_settings, names.begin(), &location_setting::name);
+  return bad_request(
+    fmt::format("an S3 location has no setting '{}'; expected {}", name, fmt::join(names, ", ")));
+}
+
+result<std::string> decode_location_value(std::string_view name, std::string_view text) {
+  constexpr auto hexadecimal = 16;
+  std::string value;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    auto byte = static_cast<unsigned char>(text[at]);
+    auto is_valid = byte != '?';
+    if (byte == '%') {
+      const auto digits = text.substr(at + 1, 2);
+      is_valid = std::from_chars(digits.begin(), digits.end(), byte, hexadecimal).ptr
+                   - digits.begin()
+                 == 2;
+      at += 2;
+    }
+    if (!is_valid || byte < ' ')
+      return bad_request(fmt::format("the setting {} of an S3 location has an invalid character; "
+                                     "separate settings with &, and write % as %25",
+                                     name));
+    value += static_cast<char>(byte);
+  }
+  return value;
+}
+
+result<location_query> parse_location_query(std::string_view text) {
+  location_query query;
+  for (const auto& pair : split_list(text, '&')) {
+    const auto name = pair.substr(0, pair.find('='));
+    if (std::ranges::count(location_settings, name, &location_setting::name) == 0)
+      return unknown_location_setting(name);
+    if (pair.size() <= name.size() + 1 || query.contains(name))
+      return bad_request(
+        fmt::format("the setting {} of an S3 location needs exactly one value", name));
+    query[name] = TUTTI_TRY(decode_location_value(name, pair.substr(name.size() + 1)));
+  }
+  return query;
+}
+
+/// A location with its own kind of credentials or encryption inherits no details of another kind.
+s3_options inherited_s3_options(s3_options defaults, const location_query& query) {
+  auto identity = defaults.s3_identity;
+  if (query.contains("identity"))
+    identity = query.at("identity");
+  else if (query.contains("credentials-file") || query.contains("profile"))
+    identity = "keys";
+  else if (query.contains("role-arn"))
+    identity = "web-identity";
+  if (identity != defaults.s3_identity) {
+    defaults.s3_identity = identity;
+    defaults.s3_credentials_file.clear();
+    defaults.s3_identity_endpoint.clear();
+  }
+  if (query.contains("encryption"))
+    defaults.s3_kms_key.clear();
+  return defaults;
+}
+
+bool is_s3_service_url(std::string_view url) {
+  return (url.starts_with("http://") || url.starts_with("https://"))
+         && url.find_first_of("@?# ") == std::string_view::npos;
+}
+
+status validate_location(const s3_location& location, const location_query& query) {
+  for (const auto& [name, value] : query)
+    if (name.ends_with("endpoint") && !is_s3_service_url(value)
+        && (name != "endpoint" || value != amazon_endpoint))
+      return bad_request(name
+                         + " must be a URL such as https://minio.example.com:9000, without a "
+                           "login or a query");
+  if (query.contains("region") && !is_s3_name(location.s3_region))
+    return bad_request("region must be a name such as eu-west-1");
+  if (const auto& style = location.addressing;
+      !style.empty() && style != "path" && style != "virtual")
+    return bad_request("addressing must be path or virtual");
+  if (!location.profile.empty() && location.s3_identity != "keys")
+    return bad_request("profile has no effect unless identity is keys");
+  if (!location.role_arn.empty() && location.s3_identity != "web-identity")
+    return bad_request("role-arn has no effect unless identity is web-identity");
+  return validate_s3(location, "");
+}
+
+} // namespace
+
+result<s3_location> parse_s3_location(std::string_view url, const s3_options& defaults) {
+  TUTTI_TRY(validate_s3(defaults));
+  const auto base = without_s3_settings(url);
+  const auto parts = is_s3_url(base) ? split_list(base.substr(s3_scheme.size()), '/')
+                                     : std::vector<std::string>{};
+  const auto is_relative = [](const std::string& part) { return part == "." || part == ".."; };
+  if (parts.empty() || !is_s3_name(parts.front()) || std::ranges::any_of(parts, is_relative))
+    return base.find('@') != std::string::npos
+             ? keys_in_location()
+             : bad_request(
+               fmt::format("'{}' is not an S3 location; expected s3://BUCKET/PREFIX", base));
+  const auto query
+    = TUTTI_TRY(parse_location_query(url.substr(std::min(base.size() + 1, url.size()))));
+  s3_location location{inherited_s3_options(defaults, query), parts.front()};
+  for (std::size_t i = 1; i < parts.size(); ++i)
+    location.prefix += parts[i] + '/';
+  for (const auto& [name, member] : location_settings)
+    if (const auto found = query.find(name); found != query.end())
+      location.*member = found->second;
+  if (query.contains("ca-file") && location.s3_ca_file == "system")
+    location.s3_ca_file.clear();
+  if (const auto ok = validate_location(location, query); !ok)
+    return bad_request(fmt::format("{}: {}", base, ok.error().message));
+  return location;
+}
+
+std::string without_s3_settings(std::string_view location) {
+  const auto mark = location.find('?');
+  if (!location.starts_with(s3_scheme) || mark == std::string_view::npos)
+    return std::string{location};
+  // A prefix may contain a question mark.
+  const auto rest = location.substr(mark + 1);
+  const auto has_settings = rest.find('=') != std::string_view::npos
+                            || std::ranges::any_of(location_settings, [&](const auto& one) {
+                                 return rest.starts_with(one.name);
+                               });
+  return std::string{has_settings ? location.substr(0, mark) : location};
+}
+
+bool is_s3_name(std::string_view name) {
+  return std::ranges::all_of(name, [](char c) {
+    return is_digit(c) || (lower(c) >= 'a' && lower(c) <= 'z') || c == '-' || c == '.' || c == '_';
+  });
+}
+
+} // namespace tutti::config
