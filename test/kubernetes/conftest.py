@@ -5,7 +5,6 @@ import sys
 
 import pytest
 from harness import ROOT, Node
-from known_failures import pytest_collection_modifyitems  # noqa: F401
 from pod_harness import PodNamespace, RealKubernetes
 from skips import pytest_make_collect_report, pytest_runtest_makereport  # noqa: F401
 

@@ -7,7 +7,6 @@ import time
 import pytest
 from files_harness import Run, push
 from harness import PATIENCE, Cluster, Node, eventually, free_address
-from known_failures import expect, expect_text
 from minio_harness import Minio
 from pod_harness import MACHINE, ONE_RETRY, SHELL_IMAGE, PodNamespace, attempt_of, containerd, pod_job, result_of, wait_for_log
 from test_kubernetes import OUTPUT, RESTRICTED, TEMPLATE
@@ -173,7 +172,7 @@ def test_a_pod_that_does_not_fit_needs_attention(pod_node, space, pod, cause):
     eventually(lambda: space.api.ok("GET", f"{space.path}/resourcequotas/gpus")["status"])
     run = Run(node := pod_node("--kubernetes-start-timeout", "1s"), pod_job("true", pod=pod, timeout="1s"))
     eventually(lambda: cause in run.why()["message"])
-    expect_text(cause, lambda: node.get("/attention"))
+    eventually(lambda: cause in str(node.get("/attention")))
 
 
 def test_a_missing_config_map_is_named(pod_node, space):
@@ -181,17 +180,17 @@ def test_a_missing_config_map_is_named(pod_node, space):
             "containers": [{"volumeMounts": [{"name": "settings", "mountPath": "/settings"}]}]}
     run = Run(pod_node(), pod_job("true", pod={"pod": {"spec": spec}}))
     eventually(lambda: space.api.ok("GET", f"{space.path}/events?fieldSelector=reason=FailedMount")["items"])
-    expect_text("absent-settings", lambda: run.why()["message"])
+    eventually(lambda: "absent-settings" in str(run.why()["message"]))
 
 
 def test_a_push_rejects_memory_in_millibytes(pod_node):
     response = push(pod_node(), "tiny", [pod_job("true", pod={"memory": "512m", "executor": True})])
-    expect(response.status == 400 and b"512Mi" in response.body, response.status)
+    assert (response.status, b"512Mi" in response.body) == (400, True)
 
 
 def test_a_disk_limit_below_the_size_of_the_executor_works_or_is_named(pod_node):
     run = Run(pod_node(), pod_job("sleep 60", pod={"disk": "20Mi"}))
-    expect(run.wait() == "SUCCEEDED" or re.search("(?i)disk|ephemeral", run.why()["message"]), run.why()["message"])
+    assert run.wait() == "SUCCEEDED" or re.search("(?i)disk|ephemeral", run.why()["message"]), run.why()["message"]
 
 
 def test_a_step_gets_the_grace_period_of_its_pod(pod_node, space):
@@ -201,7 +200,7 @@ def test_a_step_gets_the_grace_period_of_its_pod(pod_node, space):
     space.api.ok("DELETE", space.path_of(space.running_pod()))
     result_of(run)
     assert "saving" in run.log()
-    expect("saved" in run.log(), run.log())
+    assert "saved" in run.log(), run.log()
 
 
 def test_a_wrong_join_address_is_named(start_node, space):
@@ -295,3 +294,16 @@ def test_a_plain_pod_keeps_its_result_if_its_timeout_expires_while_the_node_is_d
     assert OUTPUT in run.log()
     if exit_code == 0:
         assert attempt_of(run)["params"]["rows"]["evaluated_result"] == 5
+
+
+def test_a_plain_pod_keeps_an_output_from_a_rotated_log_and_stores_its_log(start_node, space, template, shared, tmp_path):
+    (tmp_path / "store").mkdir()
+    node = start_node(*space.options, *template, "--shards", 1, "--blob-store", tmp_path / "store")
+    script = (f"echo '{OUTPUT.strip()}'; sleep 5; yes {'x' * 999} | head -n 11000; touch /shared/printed; "
+              "until [ -e /shared/continue ]; do sleep 0.5; done; seq 5000")
+    run = Run(node, {"job": {"id": "a", "type": "kubernetes", "kubernetes": {"image": SHELL_IMAGE, "entrypoint": script}}})
+    name = space.running_pod()["metadata"]["name"]
+    eventually(lambda: (shared / "printed").exists() and list(space.api.folder.glob(f"log/pods/*{name}*/*/0.log.*")))
+    (shared / "continue").touch()
+    assert attempt_of(run.succeeded())["params"]["rows"]["evaluated_result"] == 5
+    assert run.log().split()[-5000:] == [str(number) for number in range(1, 5001)]

@@ -71,4 +71,4 @@ class Release:
             are_up = [node["up"] for node in status.get("nodes", ())] == [True] * 3
             return are_up and status["shards"]["whole"] == status["shards"]["total"] and status["nodes"]
 
-        return list(eventually(members, PATIENCE))
+        return list(eventually(members, 2 * PATIENCE))

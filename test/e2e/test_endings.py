@@ -1,0 +1,70 @@
+"""The quick rows of the table of endings, on a member and an executor. test/kubernetes has the whole table."""
+
+import contextlib
+import dataclasses
+import json
+import shutil
+
+import pytest
+from backup_harness import back_up, restore
+from blob_harness import delete_workflow
+from endings import ENDINGS, check_ending, process_job
+from executor_harness import executor_port
+from files_harness import Run
+from harness import Node, eventually, free_address
+from isolation_harness import job, need_cgroup, need_namespaces
+from platform_harness import running_executor
+
+QUICK = {name: ending for name, ending in ENDINGS.items() if name != "disk" and "restart" not in name}
+QUICK["timeout"] = dataclasses.replace(QUICK["timeout"], keys={"timeout": "1s"})
+LONG_LOG = "".join(f"{number}\n" for number in range(1, 5001))
+
+
+@pytest.fixture(scope="module", params=["member", "executor"])
+def host(request, tmp_path_factory):
+    """A cluster without a blob store, which keeps only small files."""
+    has_executor = request.param == "executor"
+    node = Node(tmp_path_factory.mktemp("node"), "--shards", 1, "--listen", free_address(), *(executor_port() if has_executor else ()))
+    request.addfinalizer(node.stop)
+    with running_executor(node.folder / "executor", [node]) if has_executor else contextlib.nullcontext():
+        yield node
+
+
+@pytest.mark.parametrize("name", QUICK)
+def test_ending(host, name, tmp_path):
+    if (ending := QUICK[name]).limit == "memory":
+        need_namespaces()
+        need_cgroup("memory")
+    check_ending(ending, tmp_path / "shared", lambda script, keys, _stack: Run(host, process_job(ending, script, keys)))
+
+
+def test_a_lost_file_fails_its_step_in_edition_2(host, tmp_path):
+    ending = ENDINGS["lost_file"]
+    (source := tmp_path / "strict.yaml").write_text(json.dumps({"tutti": 2, "workflow": {"id": "strict", "jobs": [job(ending.script, **ending.keys)]}}))
+    host.tutti("push", source)
+    host.tutti("start", "strict")
+    eventually(lambda: host.get("/workflows/strict/instances/1/runs/1/status")["status"] == "FAILED")
+    assert "Cannot store the output file [model.bin]" in json.dumps(host.get("/workflows/strict/instances/1/runs/1/why"))
+
+
+def test_the_logs_of_a_member_are_as_durable_as_the_blob_store(start_node, tmp_path):
+    (store := tmp_path / "store").mkdir()
+    node = start_node("--shards", 1, "--blob-store", store)
+    run = Run(node, job("seq 5000"), job("echo short >&2", "b")).succeeded()
+    back_up(node, tmp_path / "backups")
+    node.stop()
+    shutil.rmtree(node.data / "ended")
+    for run.node in (start_node(folder=restore(tmp_path / "backups", tmp_path / "restored")), start_node(*node.options, folder=node.folder)):
+        assert run.log() == LONG_LOG
+        assert "short" in run.log("b")
+    assert len(list(store.glob(f"{run.name}/*/*"))) == 1
+    delete_workflow(run.node, run.name)
+    eventually(lambda: not list(store.glob(f"{run.name}/*/*")))
+    store.rename(tmp_path / "unmounted")
+    unstored = Run(run.node, job("seq 5000")).succeeded()
+    assert (unstored.log(), "did not take the log" in unstored.timeline()) == (LONG_LOG, True)
+
+
+def test_a_node_without_a_shared_store_keeps_one_copy_of_a_log(node):
+    run = Run(node, job("seq 5000")).succeeded()
+    assert (run.log(), list(node.data.glob(f"blobs/{run.name}/*/*"))) == (LONG_LOG, [])
