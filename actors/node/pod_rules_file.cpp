@@ -55,6 +55,7 @@ read_pod_rules(const config::node_options& options) {
                               "--result-storage-timeout",
                               std::to_string(options.result_storage_timeout_ms) + "ms"};
   rules.start_timeout_ms = options.kubernetes_start_timeout_ms;
+  rules.schedule_timeout_ms = options.kubernetes_schedule_timeout_ms;
   if (const auto& file = options.kubernetes_pod_template; !file.empty()) {
     auto manifest = read_pod_template(file);
     if (!manifest) {

@@ -14,6 +14,7 @@ void declare(cxxopts::Options& flags, const std::vector<option_name>& names) {
   auto add = flags.add_options();
   add("h,help", "");
   add("version", "");
+  add("check-ready", "");
   add("print-config", "");
   add("print-openapi", "");
   for (const auto& x : names) {
@@ -27,7 +28,8 @@ error unknown(std::string argument, const std::vector<option_name>& names) {
     return error{ec::bad_request,
                  "unexpected argument '" + argument + "': write options as --name value"};
   argument = argument.substr(0, argument.find('='));
-  std::vector<std::string> flags{"--help", "--version", "--print-config", "--print-openapi"};
+  std::vector<std::string> flags{"--help", "--version", "--print-config", "--print-openapi",
+                                 "--check-ready"};
   for (const auto& x : names)
     flags.push_back("--" + x.name);
   return error{ec::bad_request, "unknown flag '" + argument + "'" + did_you_mean(argument, flags)};
@@ -48,6 +50,7 @@ result<command_line> read_command_line(const std::vector<option_name>& names, in
     auto given = flags.parse(argc, argv);
     found.help = given.count("help") > 0;
     found.version = given.count("version") > 0;
+    found.check_ready = given.count("check-ready") > 0;
     found.print_config = given.count("print-config") > 0;
     found.print_openapi = given.count("print-openapi") > 0;
     if (!found.help && !given.unmatched().empty())

@@ -11,6 +11,7 @@ struct command_line {
   std::vector<setting> settings;
   bool help = false;
   bool version = false;
+  bool check_ready = false;
   bool print_config = false;
   bool print_openapi = false;
 };

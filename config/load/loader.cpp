@@ -30,6 +30,7 @@ std::string node_manual() {
            "Switches:\n"
            "  --help, -h       Print this page.\n"
            "  --version        Print the version.\n"
+           "  --check-ready    Exit with 0 if the executor of --data is healthy and connected.\n"
            "  --print-config   Print the effective configuration as TOML, and exit.\n"
            "  --print-openapi  Print the API's operations and schemas, for generating types.\n\n"
            "Sizes are written like 64MB (B, KB, MB, GB, TB; powers of 1024), durations like 10s\n"

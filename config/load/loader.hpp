@@ -16,6 +16,7 @@ enum class outcome : std::uint8_t {
   run,
   help,
   version,
+  check_ready,
   print_config,
   print_openapi
 };
@@ -58,6 +59,8 @@ result<loaded<Options>> load(const std::vector<option<Options>>& table, int argc
   }
   if (auto ok = apply(table, settings, found.options); !ok)
     return ok.error();
+  if (line->check_ready)
+    found.what = outcome::check_ready;
   if (line->print_config)
     found.what = outcome::print_config;
   return found;

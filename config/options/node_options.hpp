@@ -117,6 +117,7 @@ struct node_options : workflow_limits,
   std::string kubernetes_executor_image{};
   std::string kubernetes_executor_join{};
   std::int64_t kubernetes_start_timeout_ms = 900'000;
+  std::int64_t kubernetes_schedule_timeout_ms = 0;
 
   /// Names, `*.example.com` or `*`, separated by commas.
   std::string http_step_hosts;

@@ -109,6 +109,10 @@ lines kubernetes_lines() {
      duration("kubernetes-start-timeout", &self::kubernetes_start_timeout_ms, {second, day},
               "Time that a scheduled pod has to pull its images and connect its executor. After "
               "that, the pod is deleted and the attempt is a platform failure.")},
+    {scope::cluster,
+     duration("kubernetes-schedule-timeout", &self::kubernetes_schedule_timeout_ms, {0, 10 * day},
+              "Time that an executor pod may wait for quota or a Kubernetes node. After that, its "
+              "step fails without retries. 0: until its run times out.")},
   };
 }
 

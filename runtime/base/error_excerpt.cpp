@@ -142,4 +142,8 @@ std::string error_excerpt(std::string_view out, std::string_view err) {
     excerpt_characters_max);
 }
 
+std::string failure_headline(const std::string& message, const std::string& excerpt) {
+  return message.find(excerpt) != std::string::npos ? message : excerpt + " (" + message + ")";
+}
+
 } // namespace tutti

@@ -16,4 +16,7 @@ inline constexpr std::size_t excerpt_characters_max = 400;
 /// @pre secrets are masked
 std::string error_excerpt(std::string_view out, std::string_view err);
 
+/// `EXCERPT (MESSAGE)`, or the message alone if it contains the excerpt.
+std::string failure_headline(const std::string& message, const std::string& excerpt);
+
 } // namespace tutti

@@ -178,6 +178,11 @@ void fake_kubernetes::wait(const std::string& name, const std::string& reason,
                                               {"state", json::object{{"waiting", waiting}}}}}}});
 }
 
+void fake_kubernetes::set_events(const std::string& items) {
+  const std::lock_guard guard{lock_};
+  events_ = R"({"items":)" + items + "}";
+}
+
 void fake_kubernetes::evict(const std::string& name) {
   const std::lock_guard guard{lock_};
   set_status(name, {{"phase", "Failed"}, {"reason", "Evicted"}, {"message", "no memory"}});
@@ -266,6 +271,8 @@ void fake_kubernetes::serve(socket& client) {
 
 fake_kubernetes::response fake_kubernetes::answer(const request& asked) {
   const std::lock_guard guard{lock_};
+  if (asked.target().find("/events?fieldSelector=") != std::string::npos)
+    return events_.empty() ? refuse(403, "events is forbidden") : reply(200, events_);
   if (broken_ > 0) {
     --broken_;
     return refuse(broken_status_, "not now");

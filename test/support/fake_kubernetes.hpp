@@ -52,6 +52,8 @@ public:
   /// Its container ends with this exit code after it has printed `log`.
   void finish(const std::string& name, int exit_code = 0, std::string log = {});
   void wait(const std::string& name, const std::string& reason, const std::string& message);
+  /// The JSON list of the events of each pod. Until then, the role may not read events.
+  void set_events(const std::string& items);
   void evict(const std::string& name);
   /// The kubelet does not admit it.
   void reject(const std::string& name);
@@ -99,6 +101,7 @@ private:
   mutable std::condition_variable changed_;
   std::map<std::string, boost::json::value> pods_;
   std::map<std::string, std::string> logs_;
+  std::string events_;
   std::vector<std::string> made_;
   std::vector<change> history_;
   std::int64_t version_ = 100;

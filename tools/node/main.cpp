@@ -3,6 +3,7 @@
 #include "actors/node/blobs/blob_part.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/data_folder.hpp"
+#include "actors/node/executors/executor_directory.hpp"
 #include "actors/node/executors/executor_node.hpp"
 #include "actors/node/log_sink.hpp"
 #include "actors/node/version.hpp"
@@ -181,6 +182,10 @@ int run(int argc, char** argv) {
     case config::outcome::version:
       std::cout << "tuttid " << actors::program_version << "\n";
       return 0;
+    case config::outcome::check_ready: {
+      const auto ready = actors::check_executor_ready(loaded->options.data);
+      return ready ? 0 : fail(cannot_start, ready.error());
+    }
     case config::outcome::print_config:
       std::cout << config::node_config_file(loaded->options);
       return 0;

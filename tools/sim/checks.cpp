@@ -4,6 +4,7 @@
 #include "runtime/engine/loop/state.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/rows/tables.hpp"
 #include "runtime/engine/state/run.hpp"
 #include "runtime/engine/state/step.hpp"
 #include "runtime/engine/state/workflow.hpp"
@@ -59,6 +60,7 @@ public:
     for (shard_no shard = 0; shard < shards_; ++shard) {
       empty(shard, 'M', "message pending");
       empty(shard, 'X', "job outside");
+      empty(shard, rows::table_named("stalls"), "stall");
       empty(shard, '6', "count of live steps");
       empty(shard, 'G', "answer");
       empty(shard, 'b', "attempt at a breakpoint");
@@ -114,7 +116,7 @@ private:
     return ok ? n : -1;
   }
 
-  void empty(shard_no shard, char table, const std::string& what) {
+  void empty(shard_no shard, rows::table_id table, const std::string& what) {
     auto [from, to] = rows::table(table);
     auto ok = view_.scan(shard, from, to, [&](std::string_view key, std::string_view) {
       say(what + " left in shard " + std::to_string(shard) + ": " + printable(key));

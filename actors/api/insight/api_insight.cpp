@@ -1,5 +1,6 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/api/events/change_feed.hpp"
+#include "actors/api/insight/survey.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/executors/pool/pool_handle.hpp"
 #include "actors/http/errors.hpp"
@@ -108,8 +109,10 @@ void open_progress(const deps_ptr& deps, const request& asked, const responder& 
 void name_slot_holders(const api_deps& deps, json::array& reasons) {
   for (auto& reason : reasons) {
     auto& message = reason.as_object().at("message").as_string();
-    if (std::string_view{reason.at("reason").as_string()} == wait_reason::process_slot)
-      message.append("; ").append(deps.node->describe_slots());
+    if (std::string_view{reason.at("reason").as_string()} != wait_reason::process_slot)
+      continue;
+    if (const auto slots = deps.node->describe_slots(); !message.ends_with(slots))
+      message.append("; ").append(slots);
   }
 }
 
@@ -120,13 +123,7 @@ json_result why(const api_deps& deps, param_reader& read) {
   auto* step_id = read.text("stepId");
   auto rows = deps.rows;
   rows.visible = visibility_for(read.asked().rights);
-  std::optional<result<actors::pool_status>> nodes;
-  if (deps.executors)
-    rows.why_unschedulable = [&](const model::job_needs& needs) {
-      if (!nodes)
-        nodes = deps.executors->status();
-      return *nodes ? (*nodes)->why_unschedulable(needs) : std::string{};
-    };
+  add_node_capacities(rows, deps);
   auto out = views::why(rows, *name, step_id ? *step_id : std::string{});
   if (out && !step_id)
     if (const auto ok = views::survey::add_late_reason(out->as_object(), rows, deps.now()); !ok)

@@ -6,6 +6,7 @@
 #include "actors/api/security/token_expiry.hpp"
 #include "actors/api/uses/disclosure.hpp"
 #include "actors/api/uses/usages.hpp"
+#include "actors/executors/pool/pool_handle.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/http/filters.hpp"
 #include "actors/http/gzip.hpp"
@@ -146,6 +147,7 @@ json_result survey_workflows(survey_call& call) {
 }
 
 json_result survey_attention(survey_call& call) {
+  add_node_capacities(call.rows, call.deps);
   auto asked = call.filters.workflows();
   asked.since = call.filters.time("since", asked.now - survey_day_ms);
   const auto is_paged = call.filters.flag("all");
@@ -425,6 +427,17 @@ response compressed_timeline(const api_deps& deps, const request& req) {
 }
 
 } // namespace
+
+void add_node_capacities(engine::shard_reader& rows, const api_deps& deps) {
+  if (!deps.executors)
+    return;
+  rows.why_unschedulable = [&deps, nodes = std::optional<result<actors::pool_status>>{}](
+                             const model::job_needs& needs) mutable {
+    if (!nodes)
+      nodes = deps.executors->status();
+    return *nodes ? (*nodes)->why_unschedulable(needs) : std::string{};
+  };
+}
 
 void add_survey_routes(route_table& to, const deps_ptr& deps) {
   const auto add = [&](need wanted, std::string path, survey_view view) {

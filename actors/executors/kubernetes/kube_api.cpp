@@ -1,5 +1,6 @@
 #include "actors/executors/kubernetes/kube_api.hpp"
 
+#include "runtime/base/log_line.hpp"
 #include "runtime/base/units.hpp"
 #include "runtime/engine/job/pod.hpp"
 
@@ -306,6 +307,28 @@ result<pod_page> parse_pods(std::string_view text) {
   return out;
 }
 
+std::optional<std::string> current_pod_warning(std::string_view text) {
+  constexpr std::size_t characters_max = 1000;
+  const auto list = parse(text);
+  std::optional<std::string> warning;
+  std::string latest;
+  for (const auto& event : items_in(list ? &*list : nullptr, "items")) {
+    const auto reason = text_in(&event, "reason");
+    // The scheduler has another clock than the kubelet, and the pod's status has its verdict.
+    if (reason == "Scheduled" || reason == "FailedScheduling")
+      continue;
+    auto time = std::max({text_in(&event, "lastTimestamp"), text_in(&event, "eventTime"),
+                          text_in(member(&event, "series"), "lastObservedTime")});
+    if (time < latest)
+      continue;
+    latest = std::move(time);
+    warning = text_in(&event, "type") == "Warning"
+                ? printable_line(joined(reason, text_in(&event, "message")), characters_max)
+                : "";
+  }
+  return warning;
+}
+
 std::string complaint(const http_response& answer) {
   const auto x = parse(answer.body);
   const auto text = x ? text_in(&*x, "message") : std::string{};
@@ -403,6 +426,12 @@ http_request watch_pods_request(const kube_place& at, const std::string& version
   constexpr std::int64_t patience_s = 30;
   out.timeout_ms = (watch_s + patience_s) * ms_per_s;
   return out;
+}
+
+http_request pod_events_request(const kube_place& at, const std::string& uid) {
+  return request_to(at, "GET",
+                    at.api + "/api/v1/namespaces/" + at.space
+                      + "/events?fieldSelector=" + escaped("involvedObject.uid=" + uid));
 }
 
 http_request secret_request(const kube_place& at, const std::string& method,

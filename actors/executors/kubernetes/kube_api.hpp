@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -70,6 +71,10 @@ struct pod_page {
 
 result<pod_page> parse_pods(std::string_view text);
 
+/// Of a list of the events of one pod: the latest if it is a warning, else an empty string. Nothing
+/// if there is no event.
+std::optional<std::string> current_pod_warning(std::string_view text);
+
 /// The sentence in an answer that is an error, or its status.
 std::string complaint(const http_response& answer);
 
@@ -128,6 +133,7 @@ http_request release_pod_request(const kube_place& at, const std::string& name,
 /// `more` is that of the page before.
 http_request list_pods_request(const kube_place& at, const std::string& more);
 http_request watch_pods_request(const kube_place& at, const std::string& version);
+http_request pod_events_request(const kube_place& at, const std::string& uid);
 /// Without a name, to all Secrets. The body of a `PATCH` is a merge patch.
 http_request secret_request(const kube_place& at, const std::string& method,
                             const std::string& name, std::string body = {});

@@ -16,7 +16,7 @@
 /// The actor that `spawn_pods` makes; only its own files include this. By topic: `pods.cpp` (orders
 /// and reports), `pods_requests.cpp` (the life of one pod), `pods_logs.cpp` (logs of ended pods),
 /// `pods_secrets.cpp`, `pods_obstacles.cpp` (pods that cannot be created, started or deleted),
-/// `pods_executors.cpp` (pods that run an executor).
+/// `pods_executors.cpp` (pods that run an executor), `pods_events.cpp`.
 namespace tutti::remote::pod_actor {
 
 using phase = engine::pod_update::phase_type;
@@ -88,6 +88,8 @@ struct awaited_pod {
   std::string grant; ///< of an executor pod, until it is there
   bool is_scheduled = false;
   bool is_running = false;
+  bool lacks_cause = false; ///< it has not started, and its status does not say why
+  bool polls_events = false;
   bool is_discarded = false; ///< no step waits for its deletion
 };
 
@@ -209,6 +211,14 @@ private:
   /// Its step may have ended under a leader that failed before it could delete the pod.
   void remove_orphan_later(const pod_seen& now);
 
+  // -- the events of a pod that does not start ----------------------------------------------------
+
+  void track_events(const std::string& uuid, awaited_pod& pod, const pod_seen& now);
+  /// Null ends the polling.
+  awaited_pod* event_reader_of(const std::string& uuid);
+  void read_events_later(const std::string& uuid, int round);
+  void on_events(const std::string& uuid, awaited_pod& pod, const result<http_response>& response);
+
   // -- what the watch tells -----------------------------------------------------------------------
 
   void on_seen(const pod_seen& now);
@@ -234,6 +244,8 @@ private:
   pods_deps deps_;
   kube_link link_;
   pod_watch watch_;
+  std::size_t event_reads_ = 0; ///< under way
+  engine::time_ms events_denied_until_ = 0;
   std::unordered_map<std::string, awaited_pod> pods_; ///< by the uuid of the attempt
   std::deque<pod_seen> log_queue_;                    ///< ended pods whose logs wait for their turn
   std::size_t log_reads_ = 0;                         ///< under way

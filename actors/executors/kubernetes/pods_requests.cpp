@@ -116,6 +116,7 @@ void pods::take(const std::string& uuid, awaited_pod& x, const pod_seen& now) {
   if (!x.is_executor && now.phase == pod_seen::phase_type::running
       && !std::exchange(x.is_running, true))
     follow_log(uuid, 1);
+  track_events(uuid, x, now);
   if (x.is_executor)
     take_executor(uuid, x, now);
   else if (now.has_ended())

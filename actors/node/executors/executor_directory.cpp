@@ -12,6 +12,14 @@
 
 namespace tutti::actors {
 
+namespace {
+
+worker::unique_fd open_executor_id(const std::filesystem::path& directory) {
+  return worker::unique_fd{::open((directory / "executor-id").c_str(), O_RDONLY | O_CLOEXEC)};
+}
+
+} // namespace
+
 std::uint64_t random_executor_number() {
   std::random_device source;
   return std::uniform_int_distribution<std::uint64_t>{1}(source);
@@ -37,6 +45,32 @@ result<executor_directory> executor_directory::open(const std::filesystem::path&
   out.id = random_executor_number();
   TUTTI_TRY(write_durable_file(id_file, fmt::format("{:016x}\n", out.id)));
   return out;
+}
+
+void executor_directory::set_ready(bool is_ready) {
+  if (!is_ready)
+    return ready_lock.reset();
+  if (ready_lock)
+    return;
+  ready_lock = open_executor_id(path);
+  struct flock range = {};
+  range.l_type = F_RDLCK;
+  if (::fcntl(ready_lock.get(), F_OFD_SETLK, &range) != 0)
+    ready_lock.reset();
+}
+
+status check_executor_ready(const std::filesystem::path& path) {
+  const auto file = open_executor_id(path);
+  struct flock range = {};
+  range.l_type = F_WRLCK;
+  if (!file || ::fcntl(file.get(), F_OFD_GETLK, &range) != 0)
+    return error{ec::unavailable, fmt::format("cannot read the data directory of an executor at "
+                                              "{}; check --data. For a member, request /readyz",
+                                              path.string())};
+  if (range.l_type == F_UNLCK)
+    return error{ec::unavailable, "the executor is stopped, unhealthy or not connected to a "
+                                  "member; check its log and its option join"};
+  return unit{};
 }
 
 bool executor_directory::is_draining() const {

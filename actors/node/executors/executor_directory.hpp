@@ -24,7 +24,14 @@ struct executor_directory {
 
   bool is_draining() const;
   status save_draining(bool draining) const;
+
+  /// Readiness is a lock on a file, so it needs no port or disk space, and ends with the process.
+  void set_ready(bool is_ready);
+  worker::unique_fd ready_lock{};
 };
+
+/// Fails unless the executor with this data directory is healthy and connected to a member.
+status check_executor_ready(const std::filesystem::path& path);
 
 /// Never 0.
 std::uint64_t random_executor_number();

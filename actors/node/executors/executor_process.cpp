@@ -274,6 +274,7 @@ void executor_process::watch_health() {
   const auto warm = runner_->idle_interpreters();
   agent_->set_warm_usage(warm.count, static_cast<std::uint64_t>(warm.bytes));
   check_health();
+  directory_.set_ready(link_.is_connected() && agent_->has_lease() && problem_.empty());
   link_.hub().after(health_check_interval, [this] { watch_health(); });
 }
 

@@ -138,6 +138,10 @@ bool add_work(exposition& out, node& of, const std::vector<keeper_report>& keepe
   const auto broker = keepers.empty() ? jobs::broker_counts{} : of.broker()->counts();
   add_queue("workers", add_workers(out, broker));
   add_queue("messages", messages);
+  const auto stalls = out.gauge("tutti_stalled_oldest_age_seconds",
+                                "How long the oldest stalled step has waited.");
+  for (const auto& [reason, age_ms] : sum.stall_ages_ms)
+    stalls.add(to_seconds(age_ms), {{"reason", reason}});
   return readable && sum.complete();
 }
 

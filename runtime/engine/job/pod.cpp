@@ -1,6 +1,7 @@
 #include "runtime/engine/job/pod.hpp"
 
 #include "runtime/engine/job/executor_pod.hpp"
+#include "runtime/engine/job/pod_choice.hpp"
 #include "runtime/engine/job/pod_patch.hpp"
 #include "runtime/engine/job/process_spec.hpp"
 #include "runtime/engine/job/resource_request.hpp"
@@ -80,7 +81,7 @@ status check(const model::kubernetes_command& x) {
                    + "]; as the pod name, it must have 1 to " + std::to_string(name_chars_max)
                    + " lower case letters, digits, '-' and '.', with a letter or digit at both "
                      "ends"};
-  return unit{};
+  return check_pod_memory(x.memory.value_or(""));
 }
 
 json::string text(std::string_view x) {

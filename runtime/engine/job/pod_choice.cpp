@@ -92,7 +92,25 @@ status check_pod_variable_values(const pod_entries& entries) {
   return unit{};
 }
 
+status check_memory_entry(const pod_entries& entries) {
+  const auto memory = entries.find("memory");
+  return memory != entries.end() && memory->second
+           ? check_pod_memory(params::to_text(*memory->second))
+           : unit{};
+}
+
 } // namespace
+
+status check_pod_memory(const std::string& quantity) {
+  constexpr std::size_t digits_max = 6;
+  const auto number = quantity.substr(0, quantity.find_first_not_of("0123456789."));
+  // Kubernetes itself writes 1.1Gi as 1181116006400m, and 0 is no limit.
+  if (quantity != number + "m" || number.size() > digits_max
+      || number.find_first_not_of("0.") == std::string::npos)
+    return unit{};
+  return bad_request("kubernetes.memory is " + quantity
+                     + ", which Kubernetes reads as thousandths of a byte; write " + number + "Mi");
+}
 
 pod_kind pod_kind_of(const model::step& step) {
   static const model::param_map none;
@@ -126,6 +144,9 @@ status check_pod_settings(const model::step& step, const model::param_map& param
     return unit{};
   const auto entries = pod_entries_of(params);
   const auto& type = *model::step_types::find(step.type);
+  // A notebook ignores its pod on a server without Kubernetes.
+  if (entries && !type.prefers_pod)
+    TUTTI_TRY(check_memory_entry(*entries));
   if (auto checked = entries ? check_executor_entry(type, *entries) : unit{};
       !checked || kind == pod_kind::plain)
     return checked;

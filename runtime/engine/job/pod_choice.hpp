@@ -39,6 +39,9 @@ inline constexpr char ignored_pod_note[]
 /// Rejects the settings that a step's pod would ignore. `params` may be evaluated.
 status check_pod_settings(const model::step& step, const model::param_map& params);
 
+/// Rejects less than a kilobyte in millibytes, such as `512m`, with which no pod can run.
+status check_pod_memory(const std::string& quantity);
+
 /// Whether a release without executor pods would run the step on a host, or fail it.
 bool uses_executor_pod_settings(const model::step& step);
 

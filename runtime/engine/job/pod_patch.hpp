@@ -25,6 +25,7 @@ struct pod_rules {
   std::vector<std::string> executor_arguments{}; ///< options of `tuttid` in such a pod
   /// From the scheduling of such a pod until its executor has connected.
   std::int64_t start_timeout_ms = 0;
+  std::int64_t schedule_timeout_ms = 0; ///< 0 = none
 };
 
 /// Parses a comma-separated list of paths. The word `default` stands for the fields that place and

@@ -88,7 +88,7 @@ struct step_ended {
   std::shared_ptr<const model::param_map> params;
   std::string step_uuid;
   std::string failure;       ///< why it is not complete
-  std::string cause{};       ///< the job's own error line, if `failure` contains one
+  std::string cause{};       ///< see `job_error_line`
   std::string failure_log{}; ///< as in `step_state`
   std::optional<outcome_details> details{};
 

@@ -460,6 +460,11 @@ inline constexpr std::array all_tables{
              .owner = "step",
              .key = "workflow, instance, run, step, digest, index of the last item",
              .purge = purge_scope::run},
+  table_info{.id = table_id{"#st"},
+             .name = "stalls",
+             .owner = "step",
+             .key = "reason, workflow, due time, entity",
+             .purge = purge_scope::none},
 };
 
 /// The ID of a table. An unknown name does not compile.

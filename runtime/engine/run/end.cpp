@@ -43,17 +43,20 @@ void name_failed_job(const instance_memory& mem, run_ended& news) {
 
 /// The words that a search by error finds the run by: those of its failed steps and their messages.
 std::string searchable_error(const instance_memory& mem, std::string_view main_cause) {
-  auto text = std::string{main_cause} + " " + mem.state.ended_by;
+  auto text = std::string{to_string(mem.state.status)} + " " + mem.state.ended_by;
+  // The index takes only the first words, so excerpts must not displace messages.
+  std::string excerpts{main_cause};
   for (std::size_t at = 0; at < mem.steps.size(); ++at) {
     const auto& step = mem.steps[at];
     if (!step.in_dag || is_complete(step.brief.status) || step.brief.status == step_status::stopped
         || (step.failure.empty() && step.brief.status != step_status::timed_out))
       continue;
     text.append(" ").append(mem.run->workflow->workflow.steps[at].id);
-    text.append(" ").append(step.cause).append(" ").append(step.failure);
+    text.append(" ").append(step.failure);
+    excerpts.append(" ").append(step.cause);
   }
   std::string words;
-  for (const auto& word : searchable_words(text))
+  for (const auto& word : searchable_words(text + " " + excerpts))
     words.append(word).append(" ");
   return words;
 }

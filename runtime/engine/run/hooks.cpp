@@ -1,3 +1,4 @@
+#include "runtime/base/error_excerpt.hpp"
 #include "runtime/engine/params/param_rules.hpp"
 #include "runtime/engine/run/processor.hpp"
 #include "runtime/engine/step/retry.hpp"
@@ -174,7 +175,7 @@ run_processor::result_cause run_processor::cause_of(run_status overall) const {
   else if (overall != run_status::succeeded)
     why = mem_.state.ended_by;
   if (!why.empty())
-    sentence += ": " + why;
+    sentence += ": " + (first && why == first->failure ? failure_headline(why, first->cause) : why);
   return {std::move(step_id), std::move(why), std::move(sentence),
           first ? first->failure_log : std::string{}};
 }
@@ -196,7 +197,8 @@ void run_processor::start_hooks_of_step(std::size_t at) {
                {.step_id = failed ? std::string{id} : std::string{},
                 .message = step.failure,
                 .sentence = fmt::format("step {} {}{}{}", std::string_view{id}, to_string(*result),
-                                        step.failure.empty() ? "" : ": ", step.failure),
+                                        step.failure.empty() ? "" : ": ",
+                                        failure_headline(step.failure, step.cause)),
                 .log = step.failure_log});
   }
 }

@@ -6,6 +6,7 @@
 #include "runtime/engine/state/driver.hpp"
 #include "runtime/engine/state/loop_axes.hpp"
 #include "runtime/engine/state/run_context.hpp"
+#include "runtime/engine/state/stall.hpp"
 #include "runtime/engine/state/step_calls.hpp"
 
 #include <cstdint>
@@ -471,6 +472,7 @@ struct step_state {
   std::string failure_log{}; ///< the last log lines of a failed job, if its workflow has hooks
   /// Not empty: its process has finished, and this keeps the results from being stored.
   std::string storage_obstacle{};
+  std::optional<stall> stalled{}; ///< protocol 6
   std::int64_t timeouts_extended_until = 0; ///< see `extend_timeouts`
   std::optional<step_skip> skip{};
   std::vector<list_copy> list_copies{}; ///< of a foreach. Protocol 6
@@ -527,6 +529,7 @@ struct step_state {
       field(230, "traceback", &self::traceback), field(61, "counted", &self::counted),
       field(70, "hook_params", &self::hook_params), field(62, "worker", &self::worker),
       field(120, "cause_below", &self::cause_below), field(370, "awaits_past", &self::awaits_past),
+      field(1050, "stalled", &self::stalled),
       field(371, "failure_log", &self::failure_log), field(760, "skip", &self::skip),
       field(865, "turn", &self::turn), field(650, "awaited_instance", &self::awaited_instance),
       field(770, "call", &self::call), field(590, "storage_obstacle", &self::storage_obstacle),

@@ -59,7 +59,7 @@ std::string failure_text(const step_state& attempt) {
 std::string job_error_line(const step_state& attempt) {
   const auto& failure = attempt.failure;
   return failure && failure->reason != failure_reason::killed_by_signal
-           ? shortened_failure(failure->cause)
+           ? shortened_failure(failure->excerpt.empty() ? failure->cause : failure->excerpt)
            : std::string{};
 }
 

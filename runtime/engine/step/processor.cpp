@@ -1,7 +1,9 @@
 #include "runtime/engine/step/processor.hpp"
 
 #include "runtime/engine/graph/restart_path.hpp"
+#include "runtime/engine/job/pod_patch.hpp"
 #include "runtime/engine/machine/processor.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/metrics/step_counts.hpp"
 #include "runtime/engine/params/outer_params.hpp"
 #include "runtime/engine/rows/rows.hpp"
@@ -53,6 +55,17 @@ bool lacks_result(model::step_status status) {
 bool must_check_result(const step_memory& reader, std::string_view step_id) {
   return reader.run->workflow->rules && !reader.definition().runs_on
          && step_id != reader.id.step_id;
+}
+
+std::optional<stall> stall_to_record(const step_state& attempt, const surroundings& ctx) {
+  const auto& rules = ctx.options->kubernetes_pod_rules;
+  const auto found = stall_of(attempt, ctx.now, rules ? rules->start_timeout_ms : 0);
+  return found && all_speak(protocol_6, ctx) ? found : std::nullopt;
+}
+
+stall_row stall_row_of(const step_memory& memory, const stall& wait) {
+  const auto& loop = memory.run->loop;
+  return {.wait = wait, .step = memory.id, .root = loop ? defining_step(loop->spec) : memory.id};
 }
 
 } // namespace
@@ -135,7 +148,14 @@ status step_processor::finish() {
   count_status();
   if (ctx_.sinks)
     record_status_event();
+  mem_.state.stalled = stall_to_record(mem_.state, ctx_);
   const auto& state = mem_.state;
+  if (stalled_before_ && state.stalled != stalled_before_)
+    erase_row(stall_key(stall_row_of(mem_, *stalled_before_)));
+  if (state.stalled && state.stalled != stalled_before_) {
+    const auto row = stall_row_of(mem_, *state.stalled);
+    write_row(stall_key(row), row);
+  }
   write_row(rows::step(mem_.id, state.attempt), state);
   if (params_changed_ && mem_.params)
     write_row(rows::step_params(mem_.id, state.attempt), *mem_.params);

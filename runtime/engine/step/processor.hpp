@@ -24,7 +24,8 @@ public:
       mem_(memory),
       before_(memory.state),
       counted_before_(memory.state.counted),
-      external_before_(memory.state.external) {}
+      external_before_(memory.state.external),
+      stalled_before_(memory.state.stalled) {}
 
   void on(const start_step& x);
   void on(const terminate_step& x);
@@ -193,6 +194,7 @@ private:
   attempt_snapshot before_;
   bool counted_before_;
   bool external_before_;
+  std::optional<stall> stalled_before_;
   std::vector<model::step_status> entered_; ///< in this decision; only while there are sinks
   bool changed_ = false;
   bool params_changed_ = false;

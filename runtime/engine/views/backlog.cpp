@@ -5,6 +5,7 @@
 #include "runtime/engine/permit/state.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/state/stall.hpp"
 #include "runtime/engine/state/workflow.hpp"
 
 #include <algorithm>
@@ -84,6 +85,26 @@ status add_permit_use(backlog& sum, const row_reader& shard, time_ms now) {
   return wait ? read : status{wait.error()};
 }
 
+/// Looks only at the stall of each workflow that was due first.
+status add_stall_age(backlog& sum, const row_reader& shard, std::string_view reason, time_ms now) {
+  const auto prefix = stall_prefix(reason);
+  auto range = rows::range_of_prefix(prefix);
+  auto& age_ms = sum.stall_ages_ms[std::string{reason}];
+  while (true) {
+    std::optional<stall_row> first;
+    const auto take = [&](std::string_view, const stall_row& row) {
+      first = row;
+      return false;
+    };
+    TUTTI_TRY(scan_rows<stall_row>(shard, range.first, range.second, take));
+    if (!first || --sum.queues_left < 0)
+      return unit{};
+    if (first->wait.due <= now)
+      age_ms = std::max(age_ms, now - first->wait.since);
+    range.first = prefix + first->root.workflow_id + '\1';
+  }
+}
+
 } // namespace
 
 void queue_summary::add(std::int64_t count, time_ms age_ms) {
@@ -95,6 +116,8 @@ status add_backlog(backlog& sum, const row_reader& shard, time_ms now) {
   for (const auto& part : {add_stored_counts(sum, shard), add_permit_use(sum, shard, now),
                            add_active_runs(sum, shard), add_run_queues(sum, shard, now)})
     TUTTI_TRY(part);
+  for (const auto reason : recorded_stall_reasons())
+    TUTTI_TRY(add_stall_age(sum, shard, reason, now));
   return unit{};
 }
 

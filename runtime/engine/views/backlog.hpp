@@ -30,6 +30,8 @@ struct backlog {
   queue_summary queued_runs;
   step_counts steps{};
   queue_summary permit_queue;
+  /// By reason: how long the oldest stall that is due has lasted.
+  std::map<std::string, time_ms> stall_ages_ms;
   std::int64_t permits_used = 0;
   /// The first tags whose limit a client has set. Others may have ids in their names.
   std::map<std::string, permit_summary> permits;

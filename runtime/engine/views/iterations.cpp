@@ -1,3 +1,4 @@
+#include "runtime/base/error_excerpt.hpp"
 #include "runtime/engine/state/step_failure.hpp"
 #include "runtime/engine/views/rows.hpp"
 
@@ -33,7 +34,7 @@ std::string step_text(const iteration_look& look, std::size_t at) {
                                         : "workflow instance " + run.workflow_id + "/" + number;
   out += ", step [" + look.view->steps()[at].id + "] is "
          + std::string{to_string(state.state.status)};
-  auto why = failure_message(state);
+  auto why = failure_headline(failure_message(state), job_error_line(state));
   return why.empty() ? out : out + ": " + why;
 }
 

@@ -58,6 +58,8 @@ reason_code failure_code(const step_state& attempt) {
     out.fields["status_code"] = attempt.http->status_code;
   if (!failure.cause.empty())
     out.fields["cause"] = text(failure.cause);
+  if (!failure.excerpt.empty() && failure.excerpt != failure.cause)
+    out.fields["excerpt"] = text(failure.excerpt);
   return out;
 }
 

@@ -26,6 +26,8 @@ struct reason {
   std::string summary{};
   /// Set by `main_reason` for a loop or subworkflow that is held up; see `may_progress_below`.
   bool is_partial = false;
+  /// Set if no definition asks for this wait, or for the one in its loop that `message` names.
+  std::optional<stall> stalled{};
 };
 
 inline std::string number(std::int64_t n, std::string_view one, std::string_view many) {

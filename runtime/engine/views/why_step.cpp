@@ -47,8 +47,9 @@ std::vector<std::size_t> blockers_of(const run_view& view,
   return out;
 }
 
-/// What holds up a run below a step; empty if it just works. `reads_left` bounds the search.
-std::string cause_in(const shard_reader& from, const run_name& name, std::int64_t& reads_left);
+/// What holds up a run below a step; nothing if it just works. `reads_left` bounds the search.
+std::optional<reason> cause_in(const shard_reader& from, const run_name& name,
+                               std::int64_t& reads_left);
 
 class step_reasons {
 public:
@@ -95,6 +96,7 @@ public:
       add_cause_below(out, attempt);
     else
       out.held_up = is_held_up(out, attempt);
+    add_stall(out, attempt);
     if (out.code.reason == wait_reason::process_slot)
       add_resource_request(out, from_, view_, at, attempt);
     if (attempt.priority != 0
@@ -162,9 +164,14 @@ private:
 
   void add_cause(reason& out, const run_name& below, const std::string& label) const {
     const auto cause = cause_in(from_, below, reads_left_);
-    if (cause.empty())
+    if (!cause)
       return;
-    out.message += "; " + label + cause;
+    out.message += "; " + label
+                   + (cause->step_id.empty() ? "not started" : "step [" + cause->step_id + "]")
+                   + ": " + cause->message;
+    // A subworkflow reports its own stalls.
+    if (is_inline(below.workflow_id) && !out.stalled)
+      out.stalled = cause->stalled;
     out.held_up = true;
   }
 
@@ -368,7 +375,8 @@ private:
   std::int64_t& reads_left_;
 };
 
-std::string cause_in(const shard_reader& from, const run_name& name, std::int64_t& reads_left) {
+std::optional<reason> cause_in(const shard_reader& from, const run_name& name,
+                               std::int64_t& reads_left) {
   if (--reads_left < 0)
     return {};
   auto view = read_run(from, name);
@@ -377,7 +385,7 @@ std::string cause_in(const shard_reader& from, const run_name& name, std::int64_
   if (!view->state.launched) {
     reads_left -= queue_cost;
     auto queue = queue_reason(from, *view);
-    return queue && queue->held_up ? "not started: " + queue->message : std::string{};
+    return queue && queue->held_up ? std::optional{*queue} : std::nullopt;
   }
   auto attempts = latest_attempts(from, *view);
   if (!attempts)
@@ -388,7 +396,7 @@ std::string cause_in(const shard_reader& from, const run_name& name, std::int64_
     if ((*attempts)[i].attempt == 0 || (model::is_terminal(x) && !model::is_retryable(x)))
       continue;
     if (auto one = steps.of(i); one.held_up)
-      return "step [" + one.step_id + "]: " + one.message;
+      return one;
   }
   return {};
 }

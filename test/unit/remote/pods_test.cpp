@@ -385,3 +385,18 @@ TEST_CASE("a watch begins at the version of the first page, so no change between
     std::exchange(answer, nullptr)(remote::http_response{200, page});
   CHECK(has(watched, "&resourceVersion=7&"));
 }
+
+TEST_CASE("the latest event of a pod that does not start is its reason, if it is a warning") {
+  const std::string warning = R"({"type":"Warning","reason":"FailedMount","message":"no map",
+                                  "lastTimestamp":"2026-01-01T00:00:02Z"})";
+  test::fake_kubernetes api;
+  api.set_events("[" + warning + R"(,{"reason":"Scheduled","eventTime":"2026-01-01T00:00:03Z"}])");
+  node n{api};
+  n.order("u1");
+  n.next(phase::created);
+  CHECK(n.next(phase::waiting).message == "FailedMount: no map");
+  api.set_events(R"([{"reason":"Pulling","lastTimestamp":"2026-01-01T00:00:09Z"},)" + warning + "]");
+  CHECK(n.next(phase::waiting).message.empty());
+  for (const auto* text : {"", "[]", R"({"items":null})", R"({"items":[]})"})
+    CHECK(!remote::current_pod_warning(text));
+}

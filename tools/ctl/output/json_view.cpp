@@ -1,5 +1,6 @@
 #include "tools/ctl/output/json_view.hpp"
 
+#include "runtime/base/error_excerpt.hpp"
 #include "tools/ctl/output/text.hpp"
 
 #include <charconv>
@@ -108,7 +109,8 @@ std::string shown_workflow_id(const json_value& object, std::string_view field) 
 }
 
 std::string message_of(const json_value& object) {
-  return one_line(text_of(object, "message"));
+  return one_line(
+    failure_headline(text_of(object, "message"), text_of(member(object, "fields"), "excerpt")));
 }
 
 std::string event_words(const json_value& event) {

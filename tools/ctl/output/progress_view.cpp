@@ -1,5 +1,6 @@
 #include "tools/ctl/output/progress_view.hpp"
 
+#include "runtime/base/error_excerpt.hpp"
 #include "tools/ctl/output/statuses.hpp"
 #include "tools/ctl/output/text.hpp"
 
@@ -8,6 +9,10 @@
 namespace tutti::ctl {
 
 namespace {
+
+std::string step_headline(const step_progress& step) {
+  return one_line(failure_headline(step.message, text_of(step.fields, "excerpt")));
+}
 
 constexpr std::size_t id_width_max = 32;
 constexpr std::size_t bar_width_max = 24;
@@ -71,7 +76,7 @@ std::string step_text(const step_progress& step, const columns& widths, const ra
   if (step.reason == "upstream_failed")
     text += "  upstream failed";
   else if (step.reason == "skipped")
-    text += "  " + one_line(step.message);
+    text += "  " + step_headline(step);
   if (const auto calls = call_counts_text(step.calls); !calls.empty())
     text += "  calls: " + calls;
   if (!step.loop)
@@ -100,7 +105,7 @@ void append_step(text_lines& lines, const step_progress& step, const columns& wi
   const auto end = std::min(whole.size(), status.size());
   lines.push_back(coloured(whole.substr(0, end), step.status, how) + whole.substr(end));
   if (has_failure(step) && !step.message.empty())
-    lines.push_back(cut("    " + one_line(step.message), how.width));
+    lines.push_back(cut("    " + step_headline(step), how.width));
 }
 
 /// How much a step deserves a line of its own when there are too few; least first.
@@ -237,7 +242,7 @@ text_lines change_lines(const run_progress& before, const run_progress& now) {
       text += "  " + duration_text(step_time_ms(x, now.now_ms));
     text += loop;
     if ((has_failure(x) || x.reason == "skipped") && !x.message.empty())
-      text += "  " + one_line(x.message);
+      text += "  " + step_headline(x);
     say(text);
   }
   return lines;
@@ -284,7 +289,7 @@ text_lines summary_lines(const run_progress& run, const look& how) {
     const auto& x = *failed[i];
     say("failed", one_line(x.id) + " " + x.status
                     + (x.attempt > 1 ? ", attempt " + std::to_string(x.attempt) : "")
-                    + (x.message.empty() ? "" : ": " + one_line(x.message)));
+                    + (x.message.empty() ? "" : ": " + step_headline(x)));
   }
   if (failed.size() > failed_shown_max)
     say("", "and " + std::to_string(failed.size() - failed_shown_max) + " more");

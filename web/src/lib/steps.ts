@@ -28,7 +28,8 @@ export const edgesOf = (steps: Step[]) =>
 
 /** What the `fields` of a failed step say. Which ones it has depends on its `reason`. */
 export function failureOf(step?: StepProgress) {
-  const { cause, exit_code, signal } = step?.fields ?? {};
+  const { exit_code, signal } = step?.fields ?? {};
+  const cause = step?.fields?.excerpt ?? step?.fields?.cause;
   return {
     cause: typeof cause === 'string' ? withoutColors(cause) : undefined,
     exit_code: Number(exit_code) || undefined,

@@ -70,19 +70,13 @@ spec:
           {{- include "tutti.container" (list $root $pool) | nindent 10 }}
           command: [tini, --, tuttid]
           resources: {{ toJson $pool.resources }}
-          {{- if eq (toString (get $options "step-relay")) "true" }}
-          # A rollout waits until the new executor has reached a member. An image without TUTTI_DATA or Python is not checked.
-          startupProbe:
+          # A rollout waits until the new executor has reached a member. An image of an older release has no check.
+          readinessProbe:
             exec:
-              command:
-                - sh
-                - -c
-                - '[ -z "$TUTTI_DATA" ] || ! command -v python3 >/dev/null || exec python3 -ISc "$0"'
-                - {{ $root.Files.Get "files/executor_probe.py" | quote }}
+              command: [sh, -c, 'tuttid --check-ready || ! tuttid --help | grep -q check-ready']
             periodSeconds: 5
             timeoutSeconds: 10
-            failureThreshold: 17280
-          {{- end }}
+            failureThreshold: 6
           env:
             {{- include "tutti.options" $options | trim | nindent 12 }}
             {{- include "tutti.items" (list $pool.env 12) }}

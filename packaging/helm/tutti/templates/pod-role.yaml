@@ -14,6 +14,9 @@ rules:
     resources: [pods/log]
     verbs: [get]
   - apiGroups: [""]
+    resources: [events]
+    verbs: [list]
+  - apiGroups: [""]
     resources: [secrets]
     verbs: [create, get, patch, delete]
 ---

@@ -24,7 +24,10 @@ using pod_stage = executor_pod_state::stage_type;
 constexpr std::int64_t pod_status_timeout_ms = 30'000;
 
 std::string pod_start_timeout_text(const executor_pod_state& pod) {
-  const auto text = "The pod [" + pod.name + "] did not start within kubernetes-start-timeout";
+  const auto text = "The pod [" + pod.name
+                    + (pod.stage < pod_stage::scheduled
+                         ? "] was not scheduled within kubernetes-schedule-timeout"
+                         : "] did not start within kubernetes-start-timeout");
   if (pod.stage == pod_stage::running)
     return text + ": its executor did not connect; check that pods can reach the addresses in the "
            + "server option kubernetes-executor-join";
@@ -143,15 +146,22 @@ void process_executor::on_pod_progress(const pod_update& update) {
     pod.message = update.message;
   if (pod != before)
     attempt_.mark_changed();
-  // Waiting for a Kubernetes node is like waiting for a slot. The cancel job has its own timeout.
-  if (before.stage < pod_stage::scheduled && pod.stage >= pod_stage::scheduled && !is_cleaning_up()
-      && has_executor_pods(*ctx_.options))
-    attempt_.wake_after(ctx_.options->kubernetes_pod_rules->start_timeout_ms);
+  // The cancel job has its own timeout.
+  if (before.stage < pod_stage::scheduled && !is_cleaning_up()
+      && has_executor_pods(*ctx_.options)) {
+    const auto& rules = *ctx_.options->kubernetes_pod_rules;
+    if (pod.stage >= pod_stage::scheduled)
+      attempt_.wake_after(rules.start_timeout_ms);
+    else if (rules.schedule_timeout_ms > 0 && mem_.state.wake_due == 0)
+      attempt_.wake_after(rules.schedule_timeout_ms);
+  }
   attempt_.rest();
 }
 
 void process_executor::on_pod_start_timeout() {
-  fail_unstarted_pod(pod_start_timeout_text(*process_.pod), failure_reason::start_failed, true);
+  // Another pod may get a better node, but would wait for the same capacity.
+  fail_unstarted_pod(pod_start_timeout_text(*process_.pod), failure_reason::start_failed,
+                     process_.pod->stage >= pod_stage::scheduled);
 }
 
 void process_executor::fail_unstarted_pod(const std::string& why, std::string_view reason,

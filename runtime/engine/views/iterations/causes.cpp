@@ -68,7 +68,8 @@ status add_examined(const shard_reader& from, const loop_snapshot& loop, interva
   for (const auto& [iteration, attempts] : steps) {
     const auto& step = *telling_step(attempts);
     const auto leaf = TUTTI_TRY(failed_leaf(from, step));
-    const auto message = failure_text(leaf.attempt);
+    const auto line = job_error_line(leaf.attempt);
+    const auto message = line.empty() ? failure_text(leaf.attempt) : line;
     const auto note = note_of_failure({.iteration = iteration,
                                        .run = step.step.run_id,
                                        .end_time = leaf.attempt.state.end_time.value_or(0),

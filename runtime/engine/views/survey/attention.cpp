@@ -299,8 +299,10 @@ private:
     const auto all = unfinished_runs();
     incomplete_ = incomplete_ || all.size() > inspected_max;
     std::vector<json::object> told;
+    std::vector<std::optional<stall>> stalls(all.size());
     for (const auto& run : all) {
-      told.push_back(told.size() < inspected_max ? explained_json(read_, run) : brief_json(run));
+      told.push_back(told.size() < inspected_max ? explained_json(read_, run, &stalls[told.size()])
+                                                 : brief_json(run));
       const auto* so_far = told.back().if_contains("progress");
       const auto failed = so_far ? number_in(so_far->as_object(), "failed") : 0;
       if (auto* out = failed > 0 ? add("failing", run.name.workflow_id, 0) : nullptr) {
@@ -308,19 +310,60 @@ private:
         (*out)["count"] = failed;
       }
     }
-    for (const auto& run : told)
-      if (const auto since = number_in(run, "waits_since");
-          text_in(run, "reason") == wait_reason::worker_unassigned && since != 0
-          && asked_.now - since > patience_ms)
-        fill(add("no_worker", text_in(run, "workflow_id"), since), run);
-    for (const auto& run : told)
-      if (text_in(run, "reason") == wait_reason::blob_store)
-        fill(add("results_waiting", text_in(run, "workflow_id"), 0), run);
+    for (const auto reason : recorded_stall_reasons())
+      add_recorded_stalls(reason);
+    for (std::size_t i = 0; i < all.size(); ++i)
+      if (stalls[i])
+        fill(add_stall(all[i].name.workflow_id, *stalls[i]), told[i]);
     for (std::size_t i = 0; i < all.size(); ++i)
       if (const auto since = late_since(all[i].summary, told[i]); since != 0)
         fill(add("late", all[i].name.workflow_id, since), told[i]);
     for (std::size_t i = 0; i < std::min(all.size(), inspected_max); ++i)
       add_forecast(all[i], told[i]);
+  }
+
+  /// The one rule for all waits that are not intended. Two reasons have kinds of their own.
+  json::object* add_stall(const std::string& id, const stall& wait) {
+    const auto* kind = wait.reason == wait_reason::worker_unassigned ? "no_worker"
+                       : wait.reason == wait_reason::blob_store      ? "results_waiting"
+                                                                     : "stalled";
+    return wait.due <= asked_.now ? add(kind, id, wait.since) : nullptr;
+  }
+
+  /// Reads one row for each workflow and shard, however many steps wait.
+  void add_recorded_stalls(std::string_view reason) {
+    merged_scan scan{read_};
+    scan.add_all(stall_prefix(reason));
+    while (const auto at = scan.next()) {
+      scan.skip_id(*at);
+      const auto row = read_.take(model::decode<stall_row>(at->value));
+      if (row && row->wait.due <= asked_.now && read_.is_watched(at->id(), asked_.filter))
+        if (auto* out = add_stall(at->id(), row->wait))
+          explain_stall(*out, *row);
+    }
+    incomplete_ = incomplete_ || scan.more();
+  }
+
+  /// The main reason of the run may be that of another step.
+  void explain_stall(json::object& out, const stall_row& row) {
+    const auto& [wait, step, root] = row;
+    if (const auto run = read_.run({root.workflow_id, root.instance_id, root.run_id}))
+      fill(&out, explained_json(read_, *run));
+    if (step == root && text_in(out, "step_id") == step.step_id)
+      return;
+    for (const auto* name : {"summary", "action", "step_type", "signal", "position", "ahead"})
+      out.erase(name);
+    out["step_id"] = text(root.step_id);
+    out["command"] = text("tutti why " + root.workflow_id + "/" + std::to_string(root.instance_id));
+    const auto found = read_.take(
+      why(read_.from, {step.workflow_id, step.instance_id, step.run_id}, step.step_id));
+    if (!found)
+      return;
+    const auto& reason = found->at("reasons").at(0).as_object();
+    for (const auto* name : {"waits_for", "reason", "fields", "message"})
+      out[name] = reason.at(name);
+    if (step != root)
+      out["message"] = text("step [" + step.step_id + "]: " + text_in(reason, "message"));
   }
 
   /// A run that is not late yet, but will be.

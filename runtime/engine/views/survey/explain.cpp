@@ -119,7 +119,7 @@ void add_catalog_fields(json::object& out, const catalog_entry* entry) {
     out["renamed_to"] = text(entry->renamed_to);
 }
 
-json::object explained_json(reader& read, const known_run& run) {
+json::object explained_json(reader& read, const known_run& run, std::optional<stall>* stalled) {
   auto out = brief_json(run);
   add_catalog_fields(out, read.entry(run.name.workflow_id));
   const auto succeeded = run.summary.status == model::run_status::succeeded;
@@ -135,6 +135,8 @@ json::object explained_json(reader& read, const known_run& run) {
                             : std::nullopt;
   if (!why)
     return out;
+  if (stalled)
+    *stalled = why->stalled;
   if (const auto at = view->run->workflow->position(why->step_id); at != compiled_workflow::npos) {
     out["step_id"] = text(why->step_id);
     out["step_type"] = text(to_string(view->steps()[at].type));

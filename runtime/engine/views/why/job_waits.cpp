@@ -14,6 +14,14 @@ using model::step_status;
 
 namespace {
 
+constexpr std::int64_t ordinary_worker_wait_ms = 60'000;
+/// An autoscaler may have to start a machine.
+constexpr std::int64_t ordinary_node_wait_ms = 300'000;
+
+stall stall_after(const reason& why, std::int64_t ordinary_ms) {
+  return {.reason = why.code.reason, .since = why.since, .due = why.since + ordinary_ms};
+}
+
 void waiting_for_approval(reason& out, const shard_reader& from, const run_view& view,
                           const step_state& attempt) {
   const auto& run = view.name;
@@ -110,6 +118,15 @@ void waiting_for_job(reason& out, const shard_reader& from, const run_view& view
   }
 }
 
+void add_stall(reason& out, const step_state& attempt) {
+  if (out.code.reason == wait_reason::worker_unassigned && out.since != 0)
+    out.stalled = stall_after(out, ordinary_worker_wait_ms);
+  else if (attempt.stalled)
+    out.stalled = attempt.stalled;
+  else if (!out.stalled) // Attempts of older versions have recorded none.
+    out.stalled = stall_of(attempt, out.since, 0);
+}
+
 void add_resource_request(reason& out, const shard_reader& from, const run_view& view,
                           std::size_t at, const step_state& attempt) {
   const auto& run = view.name;
@@ -120,9 +137,13 @@ void add_resource_request(reason& out, const shard_reader& from, const run_view&
     return;
   const auto needs = job_needs_of(view.steps()[at], **own);
   const auto request = needs ? needs->amounts() : model::resources{};
-  if (request == model::resources{})
+  const auto obstacle = needs && from.why_unschedulable ? from.why_unschedulable(*needs) : "";
+  if (!obstacle.empty())
+    out.stalled = stall_after(out, ordinary_node_wait_ms);
+  if (request == model::resources{}) {
+    out.message += obstacle.empty() ? "" : "; " + obstacle;
     return;
-  const auto obstacle = from.why_unschedulable ? from.why_unschedulable(*needs) : "";
+  }
   if (obstacle.empty()) {
     out.message += "; the step needs " + describe_resources(request, request);
     return;

@@ -11,6 +11,10 @@ void waiting_for_permit(reason& out, const shard_reader& from, const run_view& v
 void waiting_for_job(reason& out, const shard_reader& from, const run_view& view, std::size_t at,
                      const step_state& attempt);
 
+/// @pre `out` has its code
+void add_stall(reason& out, const step_state& attempt);
+
+/// Also adds a stall if no node can run the job.
 void add_resource_request(reason& out, const shard_reader& from, const run_view& view,
                           std::size_t at, const step_state& attempt);
 

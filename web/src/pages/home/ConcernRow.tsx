@@ -51,6 +51,8 @@ function verdict(concern: AttentionEntry): [Kind, string] {
       return ['wait', 'Waiting for the blob store'];
     case 'token':
       return ['wait', 'Token expires'];
+    case 'stalled':
+      return ['wait', 'Cannot start'];
     case 'no_worker':
       return ['wait', 'No worker'];
     case 'breakpoint':

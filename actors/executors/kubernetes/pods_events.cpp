@@ -1,0 +1,66 @@
+#include "actors/executors/kubernetes/pods_actor.hpp"
+#include "runtime/base/log.hpp"
+
+// Only events say why a volume cannot be mounted, or why a sandbox cannot be created. They are
+// costly for the API server, so they are read only for pods that wait without a stated cause.
+namespace tutti::remote::pod_actor {
+
+namespace {
+
+constexpr std::size_t event_reads_max = 2;
+/// Of the backoff. Most pods have started by then.
+constexpr int first_event_round = 3;
+constexpr int last_event_round = 16;
+constexpr engine::time_ms event_denial_ms = 600'000;
+
+} // namespace
+
+void pods::track_events(const std::string& uuid, awaited_pod& pod, const pod_seen& now) {
+  pod.lacks_cause = now.phase == pod_seen::phase_type::waiting && now.message.empty();
+  if (pod.lacks_cause && !std::exchange(pod.polls_events, true))
+    read_events_later(uuid, first_event_round);
+}
+
+awaited_pod* pods::event_reader_of(const std::string& uuid) {
+  const auto found = pods_.find(uuid);
+  if (found == pods_.end())
+    return nullptr;
+  auto& pod = found->second;
+  pod.polls_events = pod.lacks_cause && !pod.end && !pod.removing
+                     && deps_.leads(pod.step, pod.term);
+  return pod.polls_events ? &pod : nullptr;
+}
+
+void pods::read_events_later(const std::string& uuid, int round) {
+  link_.later(pause_before(link_, round), [this, uuid, round] {
+    const auto* pod = event_reader_of(uuid);
+    if (!pod)
+      return;
+    if (event_reads_ == event_reads_max || deps_.now() < events_denied_until_)
+      return read_events_later(uuid, round);
+    ++event_reads_;
+    link_.send(pod_events_request(link_.place, pod->uid),
+               [this, uuid, round](const result<http_response>& response) {
+                 --event_reads_;
+                 if (auto* reader = event_reader_of(uuid)) {
+                   on_events(uuid, *reader, response);
+                   read_events_later(uuid, std::min(round + 1, last_event_round));
+                 }
+               });
+  });
+}
+
+void pods::on_events(const std::string& uuid, awaited_pod& pod,
+                     const result<http_response>& response) {
+  if (is_forbidden(response)
+      && std::exchange(events_denied_until_, deps_.now() + event_denial_ms) == 0)
+    log::warning("pod-events-forbidden",
+                 {{"why", "steps cannot show why their pods do not start; let the role of this "
+                          "node list events in the namespace "
+                            + link_.place.space}});
+  const auto warning = is_good(response) ? current_pod_warning(response->body) : std::nullopt;
+  if (warning && std::exchange(pod.told, *warning) != *warning)
+    tell(pod, news_of(uuid, phase::waiting, *warning));
+}
+
+} // namespace tutti::remote::pod_actor
