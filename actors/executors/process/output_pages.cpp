@@ -146,11 +146,14 @@ result<std::string> page_output_lists(std::string_view outputs, std::int64_t cha
   options.allow_invalid_utf8 = true;
   boost::system::error_code ignored;
   const auto plan = json::parse(file_plan, ignored, {}, options);
+  // The check of a source belongs to no instance.
+  const auto* instance = plan.find_pointer("/instance_id", ignored);
+  const auto has_owner = instance != nullptr && *instance != 0;
   auto size = characters(outputs);
   // By offset: the length of the output, and what replaces it.
   std::map<std::size_t, std::pair<std::size_t, std::string>> replacements;
   for (const auto& list : find_output_lists(outputs)) {
-    if (size <= chars_max || !plan.is_object())
+    if (size <= chars_max || !has_owner)
       break;
     auto reference = TUTTI_TRY(store_output_list(list, folder, plan.get_object()));
     size += characters(reference) - characters(list.output);

@@ -13,6 +13,10 @@ from tutti._runtime.run_warnings import report_warnings, warn
 
 # The server accepts 750,000 characters, together with the step's other params.
 OUTPUT_CHARACTERS_MAX = 700_000
+# It stores long lists as pages: see runtime/base/stored_list_format.hpp.
+LISTS_BYTES_MAX = 250 << 20
+_LONG_LIST_ITEMS_MIN = 256
+_ITEM_BYTES_MAX = 250_000
 _TYPE_NAMES = {bool: "BOOLEAN", int: "LONG", float: "DOUBLE", str: "STRING"}
 
 
@@ -27,6 +31,14 @@ def type_of(value: Any) -> str:
     return _TYPE_NAMES.get(type(value), "MAP")
 
 
+def _is_long_list(value: Any) -> bool:
+    if not isinstance(value, list) or len(value) < _LONG_LIST_ITEMS_MIN:
+        return False
+    # A character takes at most six bytes.
+    large = (item for item in value if isinstance(item, str) and len(item) > _ITEM_BYTES_MAX // 7)
+    return all(len(json.dumps(item, ensure_ascii=False).encode(errors="replace")) <= _ITEM_BYTES_MAX for item in large)
+
+
 @dataclasses.dataclass
 class Report:
     outputs: dict[str, Any] = dataclasses.field(default_factory=dict)
@@ -38,13 +50,18 @@ class Report:
         params = {name: value if isinstance(value, dict) else typed(type_of(value), value) for name, value in self.outputs.items()}
         document = {"params": params, "artifacts": {"tutti_data": self.data} if self.data else {}}
         if (free := OUTPUT_CHARACTERS_MAX - size_of(document)) < 0:
+            free += sum(size_of(param["value"]) for param in params.values() if _is_long_list(param["value"]))
+        if free < 0:
             raise too_large()
         if self.lineage:
             fields, loss = self.lineage.to_json(free)
             document["artifacts"] = {"tutti_data": self.data | fields}
             if loss:
                 warn("lineage_incomplete", f"the step's report exceeds {OUTPUT_CHARACTERS_MAX:,} characters, so it omits {loss}. Split the step")
-        return json.dumps(document, ensure_ascii=False, separators=(",", ":"))
+        text = json.dumps(document, ensure_ascii=False, separators=(",", ":"))
+        if len(text.encode(errors="replace")) > LISTS_BYTES_MAX:
+            raise too_large()
+        return text
 
     def write(self) -> None:
         text = self.to_json()
@@ -54,5 +71,5 @@ class Report:
 
 
 def too_large() -> DataError:
-    return DataError(f"the result exceeds {OUTPUT_CHARACTERS_MAX:,} characters, the limit for outputs. Select less, or move the rows "
-                     "with a copy step")
+    return DataError(f"the result exceeds {OUTPUT_CHARACTERS_MAX:,} characters, the limit for outputs, or {LISTS_BYTES_MAX >> 20} MiB in long "
+                     "columns. Select less, or move the rows with a copy step")

@@ -124,7 +124,7 @@ def _read_rows(result: Result, mode: str, max_rows: int) -> list[Row]:
             raise DataError(f"the query returned more than {max_rows:,} rows. Raise max_rows, set result: none, or move the rows "
                             "with a copy step")
         size += sum(len(value) if isinstance(value, (str, bytes)) else 1 for value in row)
-        if size > report.OUTPUT_CHARACTERS_MAX:
+        if size > report.LISTS_BYTES_MAX:
             raise report.too_large()
         rows.append(row)
     if mode == "row" and not rows:

@@ -229,7 +229,7 @@ def _run_function(function: Callable[..., Any], plan: dict[str, Any], inputs: di
         from tutti._values.handler import decode_arguments, encode_result
 
         arguments = decode_arguments(function, inputs, codec, strict=True)
-        return _call(function, arguments, {}, lambda result: encode_result(function, result, codec, exact=False), summaries)
+        return _call(function, arguments, {}, lambda result: encode_result(function, result, codec, exact=False, long_lists=True), summaries)
 
     def encode(result: Any) -> dict[str, Param]:
         try:
@@ -301,9 +301,10 @@ def _print_losses(codec: Codec, plan: dict[str, Any]) -> None:
 
 def _write_outputs(outputs: dict[str, Param], outcome: dict[str, Any] | None = None) -> None:
     text = _OUTPUT_ENCODER.encode({"params": outputs, **outcome_output(outcome)} if outcome else {"params": outputs})
-    if len(text) > _OUTPUT_CHARS_MAX:
-        raise EncodingError(f"the result has {len(text)} characters, but the limit is {_OUTPUT_CHARS_MAX} if a loop, a condition or another "
-                            "step type reads it. Return less, such as IDs or batches of items to loop over")
+    # The server stores long lists as pages.
+    if len(text) > _OUTPUT_CHARS_MAX and not any(isinstance(output["value"], list) for output in outputs.values()):
+        raise EncodingError(f"the result has {len(text)} characters, but the limit is {_OUTPUT_CHARS_MAX} if a condition or another "
+                            "step type reads it. Return less, or pass a file")
     with open(os.environ["TUTTI_OUTPUT"], "wb") as file:
         file.write(text.encode())
 

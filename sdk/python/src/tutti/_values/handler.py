@@ -6,9 +6,9 @@ import inspect
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from tutti._values.codec import Codec
+from tutti._values.codec import Codec, to_text
 from tutti._values.exact import EXACT, table_name
-from tutti._values.params import Param, from_param, is_free_name, native_problem, to_outputs
+from tutti._values.params import Param, from_param, is_free_name, long_list_param, native_problem, to_outputs
 from tutti._values.schema import ANY
 from tutti._values.signature import argument_schemas, result_schema
 from tutti.errors import EncodingError
@@ -36,8 +36,10 @@ def decode_arguments(function: Callable[..., Any], params: Mapping[str, Any], co
     return arguments
 
 
-def encode_result(function: Callable[..., Any], result: Any, codec: Codec, exact: bool) -> dict[str, Param]:
-    """The entries of a dict that fit in a parameter are also outputs of their own, as in other step types."""
+def encode_result(function: Callable[..., Any], result: Any, codec: Codec, exact: bool, long_lists: bool = False) -> dict[str, Param]:
+    """The entries of a dict that fit in a parameter are also outputs of their own, as in other step types.
+
+    With `long_lists`, so are lists of any length."""
     from tutti._values.annotations import schema_of_value
 
     try:
@@ -47,6 +49,10 @@ def encode_result(function: Callable[..., Any], result: Any, codec: Codec, exact
     for name, item in result.items() if isinstance(result, dict) else ():
         if isinstance(name, str) and is_free_name(name) and (schema := schema_of_value(item)).is_native:
             tree = Codec(for_steps=False).encode_plain(item, schema)
-            if not native_problem(tree, schema) and len(str(tree)) <= 16 * 1024:
-                outputs.setdefault(name, {"type": schema.param_type, "value": tree})
+            if name in outputs or native_problem(tree, schema):
+                continue
+            if len(str(tree)) <= 16 * 1024:
+                outputs[name] = {"type": schema.param_type, "value": tree}
+            elif long_lists and schema.is_array and not codec.secrets.occur_in(to_text(tree).encode()):
+                outputs[name] = long_list_param(tree, schema, codec)
     return outputs

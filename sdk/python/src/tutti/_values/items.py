@@ -8,7 +8,7 @@ from typing import Any
 
 from tutti._values.codec import Codec, to_text
 from tutti._values.exact import LOOP_TABLE_CHARS_MAX, write_table
-from tutti._values.params import OUTPUT_VALUE_CHARS_MAX, native_problem, spill
+from tutti._values.params import INLINE_CHARS_MAX, OUTPUT_VALUE_CHARS_MAX, native_problem, spill
 from tutti._values.plain import has_two_forms, plain_tree
 from tutti._values.schema import Schema, list_of
 from tutti._values.trees import secret_error
@@ -32,18 +32,17 @@ def _distinct_values(plain: list[Any], trees: list[Any], item: Schema) -> list[A
     return values
 
 
-def _within_limit(values: list[Any], item: Schema, codec: Codec) -> list[Any]:
-    is_too_large = len(to_text(values)) > OUTPUT_VALUE_CHARS_MAX
-    if is_too_large and not item.is_scalar and sum(min(len(text), _REFERENCE_CHARS_MIN) for text in values) <= OUTPUT_VALUE_CHARS_MAX:
-        large = [text for text in values if len(text) > _REFERENCE_CHARS_MAX]
-        if codec.secrets.occur_in("\n".join(large).encode()):
-            raise secret_error()
-        references = iter(spill(large, codec))
-        values = [next(references) if len(text) > _REFERENCE_CHARS_MAX else text for text in values]
-    if (size := len(to_text(values))) > OUTPUT_VALUE_CHARS_MAX:
-        raise EncodingError(f"the {len(values)} items of the loop have {size} characters, but the limit is {OUTPUT_VALUE_CHARS_MAX}. "
-                            "Loop over IDs, or over batches of items")
-    return values
+def _with_references(values: list[str], codec: Codec) -> list[str]:
+    """Stores large items as blobs: all that are longer than a reference if the list then fits into an output, or else the largest."""
+    if len(to_text(values)) <= OUTPUT_VALUE_CHARS_MAX:
+        return values
+    fits = sum(min(len(text), _REFERENCE_CHARS_MIN) for text in values) <= OUTPUT_VALUE_CHARS_MAX
+    chars_max = _REFERENCE_CHARS_MAX if fits else INLINE_CHARS_MAX
+    large = [text for text in values if len(text) > chars_max]
+    if codec.secrets.occur_in("\n".join(large).encode()):
+        raise secret_error()
+    references = iter(spill(large, codec))
+    return [next(references) if len(text) > chars_max else text for text in values]
 
 
 def split(items: Iterable[Any], item: Schema, codec: Codec, exact: bool = True) -> tuple[list[Any], str]:
@@ -55,7 +54,7 @@ def split(items: Iterable[Any], item: Schema, codec: Codec, exact: bool = True) 
     values = plain if item.is_scalar else [to_text(tree) for tree in plain]
     if plain != trees:
         values = _distinct_values(values, trees, item)
-    if codec.has_store:
-        values = _within_limit(values, item, codec)
+    if codec.has_store and not item.is_scalar:
+        values = _with_references(values, codec)
     pairs = [(value, tree) for value, tree, form in zip(values, trees, plain, strict=True) if tree != form]
     return values, write_table(pairs, codec, LOOP_TABLE_CHARS_MAX)

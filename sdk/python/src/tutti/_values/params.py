@@ -93,6 +93,18 @@ def spill(texts: list[str], codec: Codec) -> list[str]:
     return [SPILLED + to_text(ref) for ref in refs]
 
 
+def long_list_param(tree: list[Any], schema: Schema, codec: Codec) -> Param:
+    """Stores a list in the form that the server gives to long lists: see runtime/base/stored_list_format.hpp."""
+    page = formats.write_bytes(to_text(tree).encode(), "json", codec.store)
+    return {"type": "STRING", "value": SPILLED + to_text({"list_length": len(tree), "pages": [page], "type": schema.param_type})}
+
+
+def _read_spilled(ref: dict[str, Any], codec: Codec) -> Any:
+    if "pages" in ref:
+        return [item for page in ref["pages"] for item in _read_spilled(page, codec)]
+    return json.loads(formats.read_bytes(ref, codec.store))
+
+
 def _non_finite(tree: str) -> Param:
     """In the spelling that both Python and the engine's expressions can parse."""
     return {"type": "STRING", "value": json.dumps(float(tree))}
@@ -189,7 +201,7 @@ def param_to_tree(raw: Any, schema: Schema, codec: Codec) -> Any:
         return raw
     # The engine may copy a time from outside to where readers trust it, so it must not lead to a tree with a pickle.
     if raw.startswith(SPILLED + "{") and schema.kind != "datetime":
-        return json.loads(formats.read_bytes(json.loads(raw.removeprefix(SPILLED)), codec.store))
+        return _read_spilled(json.loads(raw.removeprefix(SPILLED)), codec)
     if schema.is_scalar:
         return raw
     if file := _uploaded_file(raw, schema):
