@@ -1,5 +1,7 @@
 #include "tools/sim/features/use_checks.hpp"
 
+#include "runtime/access/reach.hpp"
+#include "runtime/access/rules.hpp"
 #include "runtime/engine/index/uses.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -31,6 +33,11 @@ status add_expected_use_rows(const engine::row_reader& shard, const engine::work
     return error{ec::corrupt, "the uses of " + id + " are not those of its default version"};
   expected.keys.merge(engine::use_keys(id, *stored));
   expected.keys.insert(engine::rows::uses(id));
+  const auto facts = access::facts_from(state.internal_id, state.snapshot.properties);
+  for (const auto& subject : access::viewers_of(id, facts))
+    expected.keys.insert(engine::rows::facet_of(engine::facet::viewer, subject, id));
+  if (state.active_version == 0)
+    expected.keys.insert(engine::rows::facet_of(engine::facet::inactive, {}, id));
   return unit{};
 }
 
@@ -46,9 +53,9 @@ status compare_use_index(const engine::row_reader& shard) {
     }));
   TUTTI_TRY(outcome);
   using engine::facet;
-  constexpr std::array facets{facet::signal,        facet::subworkflow, facet::credential,
-                              facet::job_template,  facet::producer,    facet::uses,
-                              facet::truncated_uses};
+  constexpr std::array facets{facet::signal,         facet::subworkflow, facet::credential,
+                              facet::job_template,   facet::producer,    facet::uses,
+                              facet::truncated_uses, facet::viewer,      facet::inactive};
   const auto index = engine::rows::table('e');
   TUTTI_TRY(shard.scan(index.first, index.second, [&](std::string_view key, std::string_view) {
     std::string id{key.substr(key.find('\0') + 1)};

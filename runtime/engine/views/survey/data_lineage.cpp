@@ -49,6 +49,12 @@ void put_reported_fields(json::object& out, const dataset_link& link) {
       out[name] = text(value);
 }
 
+/// A dataset would connect the graph of an environment with that of production.
+void hide_dataset_of_environment(source_view& source) {
+  if (!model::environment_of(source.definition.signal).empty())
+    source.status.dataset_name.clear();
+}
+
 const lineage_node& dataset_end(const data_edge& edge) {
   return edge.from.kind == node_kind::dataset ? edge.from : edge.to;
 }
@@ -112,18 +118,19 @@ const std::vector<source_view>& data_lineage::sources() {
   if (sources_)
     return *sources_;
   sources_ = read_.take(all_sources(read_.from)).value_or(std::vector<source_view>{});
-  // A dataset would connect the graph of an environment with that of production.
-  for (auto& source : *sources_)
-    if (!model::environment_of(source.definition.signal).empty())
-      source.status.dataset_name.clear();
+  std::ranges::for_each(*sources_, hide_dataset_of_environment);
   return *sources_;
 }
 
 const source_view* data_lineage::source(const std::string& signal) {
-  for (const auto& candidate : sources())
-    if (candidate.definition.signal == signal)
-      return &candidate;
-  return nullptr;
+  const auto [entry, is_new] = source_by_signal_.try_emplace(signal);
+  auto& found = entry->second;
+  if (is_new && read_.from.shows_signal(signal))
+    found = read_.take(find_source(read_.from, signal)).value_or(std::nullopt);
+  if (!found)
+    return nullptr;
+  hide_dataset_of_environment(*found);
+  return &*found;
 }
 
 std::vector<data_edge> data_lineage::edges_by_dataset_name(const std::string& name) {

@@ -79,6 +79,7 @@ private:
   std::map<std::string, link_index> fed_;
   std::map<std::string, std::vector<std::string>> workflows_; ///< by the prefix of a facet
   std::optional<std::vector<source_view>> sources_;
+  std::map<std::string, std::optional<source_view>> source_by_signal_;
   bool incomplete_ = false;
 };
 
