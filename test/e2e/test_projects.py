@@ -250,3 +250,18 @@ def test_a_project_and_its_environments_have_their_own_accounts_and_directories(
     for name, uid in (("sales", 41001), ("sales@dev", 41002)):
         push_job(node, "who", f"project:{name}", script=f"id -u; ls {tmp_path}/.projects")
         assert Run(node, "who").log().split() == [str(uid), name]
+
+
+def test_the_lists_of_a_member_have_the_project_and_what_others_share(node, team):
+    names = [f"shared-{team}.daily", f"{team}.daily", f"{team}.hourly"]
+    member = User(node, f"viewer-{team}", f"view project:{team}", groups=[f"BI-{team}"])
+    for name in [*names, f"{team}x.hidden"]:
+        properties = {"access_control": {"view": [f"group:BI-{team}"]}} if name == names[0] else {}
+        node.ok("POST", "/workflows", definition(name, properties=properties))
+        node.tutti("pause", name)
+    assert [row["workflow_id"] for row in member.get(f"/workflows?q={team}")["elements"]] == names
+    command = ["attention", "--match", team, "-n", "2", "--json"]
+    first = json.loads(node.tutti(*command, "--all", token=member.token).stdout)
+    rest = json.loads(node.tutti(*command, "--after", first["page_info"]["end_cursor"], token=member.token).stdout)
+    assert [row["workflow_id"] for row in first["elements"] + rest["elements"]] == names
+    assert (first["counts"]["attention"], rest["page_info"]["has_next_page"]) == (2, False)

@@ -63,6 +63,26 @@ test('an answer that no page shows is outdated by events too', async ({ page, no
   await expect(page.locator('.title')).toContainText('Succeeded');
 });
 
+test('the complete list of problems passes empty pages', async ({ page, node }) => {
+  await node.push('workflow: {id: paged, owner: pager, jobs: [job: {id: a, type: noop}]}');
+  await page.route(/\/api\/v3\/attention\?/, (route) => {
+    const query = new URL(route.request().url()).searchParams;
+    const isLast = query.has('cursor');
+    return route.fulfill({
+      json: {
+        now: 0,
+        incomplete: !query.has('all'),
+        counts: { attention: 0, running: 0, queued: 0 },
+        elements: isLast ? [{ kind: 'paused', workflow_id: 'paged' }] : [],
+        page_info: { has_next_page: !isLast, end_cursor: 'a' },
+      },
+    });
+  });
+  await page.goto('/?owner=pager');
+  await link(page, 'List everything by workflow').click();
+  await expect(region(page, 'Needs attention')).toContainText('Paused');
+});
+
 test('a partial list is shown with a warning', async ({ page, node }) => {
   await node.push('workflow: {id: partly, owner: frame, jobs: [job: {id: a, type: noop}]}');
   await expect.poll(() => node.get('/workflows?q=partly')).toHaveProperty('elements.length', 1);

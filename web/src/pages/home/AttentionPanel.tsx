@@ -1,7 +1,7 @@
 import type { UseQueryResult } from '@tanstack/react-query';
 import { Fragment, type ReactNode } from 'react';
 import { useApi } from '../../api/queries';
-import type { Attention, AttentionEntry } from '../../api/types';
+import type { Attention } from '../../api/types';
 import { plural } from '../../lib/format';
 import { runsHref } from '../../lib/links';
 import { hrefWith, useUrlQuery } from '../../lib/url';
@@ -12,6 +12,7 @@ import { approvalKey } from '../approvals/approvalKey';
 import { useAtState } from '../run/queries';
 import { ApprovalRow } from './ApprovalRow';
 import { CauseRow } from './CauseRow';
+import { concernKey } from './concernKey';
 import { ConcernRow } from './ConcernRow';
 
 /** The number of causes, of approvals and of other entries, until the user asks for all. */
@@ -21,9 +22,6 @@ interface Row {
   key: string;
   render: (gone: boolean) => ReactNode;
 }
-
-const concernKey = (entry: AttentionEntry) =>
-  `${entry.kind} ${entry.subject ?? entry.source ?? entry.sink ?? entry.workflow_id} ${entry.kind === 'token' ? entry.message : entry.workflow_instance_id}`;
 
 export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) {
   const { all, owner, env } = useUrlQuery();
@@ -103,10 +101,10 @@ export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) 
                   {all ? 'Show all failed runs' : 'Show more'}
                 </a>
               )}
-              {incomplete && (
+              {(incomplete || (all && hasMore)) && (
                 <p className="note pad">
-                  This list may be incomplete because there are too many runs to check. Filter by
-                  owner to narrow it.
+                  This summary may be incomplete.{' '}
+                  <a href={hrefWith({ all: 'pages' })}>List everything by workflow</a>
                 </p>
               )}
             </>

@@ -11,6 +11,7 @@ import { useStore } from '../../lib/store';
 import { setQuery, useUrlQuery } from '../../lib/url';
 import { NoAccess } from '../../ui/NoAccess';
 import { UnfinishedBulkActions } from '../bulk/BulkActions';
+import { AllConcerns } from './AllConcerns';
 import { AttentionPanel } from './AttentionPanel';
 import './home.css';
 import { RunningPanel } from './RunningPanel';
@@ -89,7 +90,7 @@ export default function HomePage() {
             className="field"
             aria-label="Filter by owner"
             value={owner ?? ''}
-            onChange={(event) => setQuery({ owner: event.target.value })}
+            onChange={(event) => setQuery({ owner: event.target.value, after: '' })}
           >
             <option value="">All owners</option>
             {owners.map((name) => (
@@ -110,7 +111,7 @@ export default function HomePage() {
       <TimelinePanel />
       <div className="cols">
         <div key={`${owner} ${env}`}>
-          <AttentionPanel key={all} query={attention} />
+          {all === 'pages' ? <AllConcerns /> : <AttentionPanel key={all} query={attention} />}
           <RunningPanel filter={filter} counts={attention.data?.counts} />
         </div>
         <div>

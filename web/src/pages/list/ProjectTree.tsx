@@ -1,3 +1,4 @@
+import { useState } from 'react';
 import type { WorkflowGroup } from '../../api/types';
 import { count } from '../../lib/format';
 import { hrefWith, useUrlQuery } from '../../lib/url';
@@ -90,7 +91,9 @@ function BranchItem({ name, branch }: { name: string; branch: Branch }) {
 /** The workflows by the dotted parts of their IDs, of which the first is the project. */
 export function ProjectTree() {
   const { env, prefix } = useUrlQuery();
-  const { totals, health, error, isIncomplete } = useWorkflowGroups(env);
+  const [counted, setCounted] = useState<string>();
+  const countsAll = counted === (env ?? '');
+  const { totals, health, error, isIncomplete } = useWorkflowGroups(env, countsAll);
   const root = newBranch('');
   addCounts(root, totals, ['workflows']);
   addCounts(root, health, ['failing', 'running', 'paused']);
@@ -102,7 +105,12 @@ export function ProjectTree() {
       </ul>
       {error && <ErrorNote error={error} />}
       {isIncomplete && (
-        <p className="note pad">The counts are incomplete because there are too many workflows.</p>
+        <p className="note pad">
+          The tree has only the first workflows.{' '}
+          <button className="btn small" disabled={countsAll} onClick={() => setCounted(env ?? '')}>
+            {countsAll ? 'Counting…' : 'Count all'}
+          </button>
+        </p>
       )}
     </nav>
   );

@@ -12,17 +12,18 @@ const POLLED_WORKFLOWS_MAX = 200;
 const isLarge = (groups: WorkflowGroup[] = []) =>
   groups.reduce((sum, { workflows }) => sum + workflows, 0) > POLLED_WORKFLOWS_MAX;
 
-const groupsQuery = (query: { env?: string; status?: string }) => ({
-  queryKey: ['/workflow-groups', query],
+const groupsQuery = (query: { env?: string; status?: string }, countsAll: boolean) => ({
+  queryKey: ['/workflow-groups', query, countsAll],
   queryFn: ({ signal }: { signal: AbortSignal }) =>
-    readPages('/workflow-groups', query, { requests: 20, signal }),
+    readPages('/workflow-groups', query, { requests: countsAll ? Infinity : 2, signal }),
 });
 
 /** The groups with the number of their workflows, and those with their health. */
-export function useWorkflowGroups(env?: string) {
+export function useWorkflowGroups(env: string | undefined, countsAll: boolean) {
   const isPaused = useStore(paused);
   const all = useQuery({
-    ...groupsQuery({ env }),
+    ...groupsQuery({ env }, countsAll),
+    placeholderData: (first) => (countsAll ? first : undefined),
     gcTime: RECOUNT_MS,
     staleTime: ({ state }) => (isLarge(state.data?.elements) ? RECOUNT_MS : 0),
     refetchInterval: ({ state }) =>
@@ -30,7 +31,7 @@ export function useWorkflowGroups(env?: string) {
   });
   const enabled = isLarge(all.data?.elements);
   const byStatus = useQuery({
-    ...groupsQuery({ env, status: 'failed,timed_out,running,paused' }),
+    ...groupsQuery({ env, status: 'failed,timed_out,running,paused' }, countsAll),
     enabled,
     refetchInterval: !isPaused && POLL_MS,
   });

@@ -1,0 +1,85 @@
+#!/usr/bin/env python3
+"""The server's CPU time for the main lists, in ms, as projects of 1,000 workflows are added.
+
+    tools/bench/lists.py --bin build/release/bin --projects 5 500
+"""
+import argparse
+import concurrent.futures
+import functools
+import http.client
+import json
+import subprocess
+import tempfile
+import time
+from typing import Any
+
+import nodes
+
+PROJECT_SIZE = 1000
+CLIENTS = 20
+LISTS = ["workflows", "workflows?q=m50.load_77", "workflow-groups", "runs", "runs/timeline?runs=500", "attention", "starts",
+         "starts?owner=project:team50", "catalog?kind=signal", "lineage?focus=team50.load_1", "projects/team50/usage"]
+
+
+def call(node: nodes.Node, token: str, path: str, body: object = None) -> Any:
+    link = http.client.HTTPConnection(node.address, timeout=120)
+    try:
+        link.request("POST" if body else "GET", f"/api/v3/{path}", json.dumps(body) if body else None,
+                     {"Authorization": f"Bearer {token}", "Content-Type": "application/json"})
+        response = link.getresponse()
+        if response.status != 200:
+            raise RuntimeError(f"{path}: {response.status} {response.read()!r}")
+        return json.load(response)
+    finally:
+        link.close()
+
+
+def add_workflow(node: nodes.Node, token: str, project: str, index: int) -> None:
+    name = f"{project}.load_{index}"
+    call(node, token, "workflows", {"properties": {"owner": f"project:{project}"}, "workflow": {
+        "id": name, "time_triggers": [{"type": "CRON", "cron": f"{index % 60} {(time.gmtime().tm_hour + 12) % 24} * * *"}],
+        "steps": [{"step": {"id": "a", "type": "NoOp", "signal_outputs": [{"name": f"{name}/out"}]}}]}})
+    if index % 10 == 0:
+        call(node, token, f"workflows/{name}/versions/active/actions/start", {"initiator": {"type": "MANUAL"}})
+
+
+def cpu_ms(node: nodes.Node, token: str, path: str) -> float:
+    times = []
+    for _ in range(3):
+        before = nodes.cpu_seconds(node.process)
+        call(node, token, path)
+        times.append(nodes.cpu_seconds(node.process) - before)
+    return round(1000 * min(times), 1)
+
+
+def measure(node: nodes.Node, admin: str, sizes: list[int]) -> None:
+    member = call(node, admin, "tokens", {"user": "eve", "purpose": "bench"})["token"]
+    for number in range(max(sizes)):
+        project = f"team{(50 + 37 * number) % 1000}"
+        call(node, admin, "projects", {"name": project})
+        with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
+            list(pool.map(functools.partial(add_workflow, node, admin, project), range(PROJECT_SIZE)))
+        if number == 0:
+            call(node, admin, "grants", {"subject": "eve", "role": "view", "scope": f"project:{project}"})
+        for path in LISTS if number + 1 in sizes else []:
+            print(json.dumps({"workflows": (number + 1) * PROJECT_SIZE, "list": path, "admin_ms": cpu_ms(node, admin, path),
+                              "member_ms": cpu_ms(node, member, path)}), flush=True)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("--bin", default="build/release/bin")
+    parser.add_argument("--projects", type=int, nargs="+", default=[5, 50], help="when to measure; up to 1000")
+    args = parser.parse_args()
+    with tempfile.TemporaryDirectory(prefix="tutti-lists-") as directory:
+        node = nodes.Node(f"{args.bin}/tuttid", f"{directory}/data", nodes.Seat(), ["--login", "required", "--sandbox", "off"])
+        node.start()
+        try:
+            command = [f"{args.bin}/tutti", "token", "create", "--data", node.folder, "--for", "ana", "--admin", "--purpose", "bench", "--json"]
+            measure(node, json.loads(subprocess.check_output(command))["token"], args.projects)
+        finally:
+            node.kill()
+
+
+if __name__ == "__main__":
+    main()
