@@ -17,43 +17,91 @@ constexpr int lines_between_errors_max = 2;
 struct output_line {
   std::string_view text{}; ///< without indentation and timestamp
   line_kind kind = line_kind::noise;
-  bool is_indented = false;
+  bool is_indented = false; ///< or an item of a list
+  bool is_negative = false;
 };
 
 std::string_view without_blanks(std::string_view text) {
-  text.remove_prefix(std::min(text.size(), text.find_first_not_of(" \t")));
+  text.remove_prefix(std::min(text.size(), text.find_first_not_of(" \t|")));
   return text.substr(0, text.find_last_not_of(" \t") + 1);
 }
 
 std::string_view without_timestamp(std::string_view text) {
-  const auto end = text.rfind(' ', text.find_first_not_of("0123456789-/:.,+TZ[] "));
-  return end != std::string_view::npos && std::ranges::count(text.substr(0, end), ':') >= 2
-           ? text.substr(end + 1)
-           : text;
+  const auto stamp = text.substr(0, text.find_first_not_of("0123456789-/:.,+TZ[] "));
+  const auto end = stamp.find(' ', stamp.rfind(':'));
+  return end != std::string_view::npos && std::ranges::count(stamp, ':') >= 2 ? text.substr(end)
+                                                                              : text;
 }
 
-/// Adds what only the lines before it tell about a line.
-std::vector<output_line> classify_output(std::string_view text) {
+std::vector<output_line> split_output(std::string_view text) {
   std::vector<output_line> lines;
-  auto in_traceback = false;
   while (!text.empty()) {
     const auto raw = text.substr(0, text.find_first_of("\r\n"));
     text.remove_prefix(raw.size());
     text.remove_prefix(text.starts_with("\r\n") ? 2 : std::min<std::size_t>(1, text.size()));
-    output_line line{.text = without_timestamp(without_blanks(raw)),
-                     .kind = classify_line(raw).kind,
-                     .is_indented = raw.starts_with(' ') || raw.starts_with('\t')};
-    const auto follows_advice = !lines.empty() && lines.back().kind == line_kind::advice;
-    if (in_traceback && !line.text.empty())
-      line.kind = line.is_indented ? line_kind::noise : line_kind::exception;
-    else if (follows_advice && (line.is_indented || line.kind == line_kind::plain))
-      line.kind = line_kind::advice;
-    // The program that a script has called has printed the cause.
+    const auto found = classify_line(raw);
+    lines.push_back(
+      {.text = without_blanks(without_timestamp(raw)),
+       .kind = found.kind,
+       .is_indented = raw.starts_with(' ') || raw.starts_with('\t') || raw.starts_with("- "),
+       .is_negative = found.is_negative});
+  }
+  return lines;
+}
+
+bool is_ordinary_line(const output_line& line) {
+  return line.kind == line_kind::plain && !line.is_indented;
+}
+
+/// Python prints the exception after its frames, whatever its name is.
+void mark_tracebacks(std::vector<output_line>& lines) {
+  auto in_traceback = false;
+  for (auto& line : lines) {
+    // For this exception, the program that the script has called has printed the cause.
     if (line.text.find("returned non-zero exit status") != std::string_view::npos)
       line.kind = line_kind::summary;
+    else if (in_traceback && !line.text.empty() && line.kind != line_kind::exception)
+      line.kind = line.is_indented ? line_kind::noise : line_kind::exception;
     in_traceback = line.is_indented && (in_traceback || line.text.starts_with("File \""));
-    lines.push_back(line);
   }
+}
+
+/// A caret has source code above it and may have a message below it. Go prints a function above
+/// its file.
+void mark_source_lines(std::vector<output_line>& lines) {
+  for (std::size_t at = 1; at < lines.size(); ++at) {
+    auto& above = lines[at - 1];
+    auto& line = lines[at];
+    if (above.kind == line_kind::plain
+        && (line.text.starts_with('^') || (line.is_indented && line.text.starts_with('/'))))
+      above.kind = line_kind::noise;
+    if (above.text.starts_with('^') && is_ordinary_line(line))
+      line.kind = line_kind::symptom;
+  }
+}
+
+/// Advice continues to the end of its paragraph, and in all lines with the same log prefix.
+void mark_advice(std::vector<output_line>& lines) {
+  constexpr std::size_t prefix_size = 7;
+  std::string_view prefix;
+  auto in_paragraph = false;
+  for (auto& line : lines) {
+    if (line.kind == line_kind::advice)
+      prefix = line.text.substr(0, prefix_size);
+    else if (!line.text.starts_with(prefix))
+      prefix = {};
+    if (!prefix.empty() || (in_paragraph && (line.is_indented || line.kind == line_kind::plain)))
+      line.kind = line_kind::advice;
+    in_paragraph = line.kind == line_kind::advice;
+  }
+}
+
+std::vector<output_line> classify_output(std::string_view text) {
+  auto lines = split_output(text);
+  mark_tracebacks(lines);
+  mark_source_lines(lines);
+  mark_advice(lines);
+  std::erase_if(lines, [](const output_line& line) { return line.text.empty(); });
   return lines;
 }
 
@@ -63,19 +111,17 @@ struct stream_excerpt {
   std::string last_statement{};
 };
 
-bool is_ordinary_line(const output_line& line) {
-  return line.kind == line_kind::plain && !line.is_indented;
-}
-
-/// The strongest line of the last group of errors. Among equals, the first caused the others,
-/// except that a chain of exceptions ends with the one that counts. `lines.size()` if none.
+/// The strongest line of the last group of errors. Among adjacent equals, the first caused the
+/// others, except that a chain of exceptions ends with the one that counts. `lines.size()` if none.
 std::size_t find_main_error(const std::vector<output_line>& lines) {
   auto best = lines.size();
   auto best_kind = line_kind::summary;
+  auto is_adjacent = true;
   auto lines_left = lines_after_error_max;
   for (auto at = lines.size(); at-- > 0 && lines_left >= 0 && best_kind != line_kind::exception;) {
     const auto kind = lines[at].kind;
-    if (kind >= best_kind) {
+    if (kind > best_kind || (kind == best_kind && (is_adjacent || best == lines.size()))) {
+      is_adjacent = true;
       best = at;
       best_kind = kind;
     }
@@ -83,43 +129,79 @@ std::size_t find_main_error(const std::vector<output_line>& lines) {
       lines_left = lines_between_errors_max;
     else if (is_ordinary_line(lines[at]))
       --lines_left;
+    is_adjacent = is_adjacent && !is_ordinary_line(lines[at]);
   }
   return best;
 }
 
-/// With the next lines, if it announces them or is an exception, whose message can have several.
+/// With the next lines, if they belong to it. The message of an exception can have several.
 std::string whole_statement(const std::vector<output_line>& lines, std::size_t at) {
-  constexpr std::size_t continuations_max = 2;
+  constexpr int continuations_max = 2;
+  constexpr int heading_spaces_max = 3;
+  const auto kind = lines[at].kind;
   std::string text{lines[at].text};
-  for (auto next = at + 1; next < lines.size() && next <= at + continuations_max; ++next) {
+  auto count = 0;
+  for (auto next = at + 1; next < lines.size() && count < continuations_max; ++next) {
     const auto& line = lines[next];
-    if (line.kind < line_kind::plain
-        || !(text.ends_with(':') || lines[at].kind == line_kind::exception
-             || (line.is_indented && line.kind >= line_kind::symptom)))
+    if (line.kind == line_kind::summary)
+      continue;
+    const auto is_heading = text.ends_with(':')
+                            || (line.kind >= line_kind::symptom
+                                && std::ranges::count(text, ' ') <= heading_spaces_max);
+    const auto is_detail = line.is_indented
+                           && (line.kind >= line_kind::symptom || line.is_negative);
+    if (line.kind < line_kind::plain || !(is_heading || is_detail || kind == line_kind::exception))
       break;
     text.append(" ").append(line.text);
+    ++count;
   }
   return text;
+}
+
+/// Each part keeps at least half of the space.
+std::string joined_statements(const std::string& first, const std::string& second) {
+  if (first.find(second) != std::string::npos)
+    return printable_line(first, excerpt_characters_max);
+  if (second.find(first) != std::string::npos)
+    return printable_line(second, excerpt_characters_max);
+  const auto reserved = std::min(excerpt_characters_max / 2, second.size() + sizeof "... | ");
+  return printable_line(printable_line(first, excerpt_characters_max - reserved) + " | " + second,
+                        excerpt_characters_max);
+}
+
+/// A complaint directly before a labelled error is usually its cause.
+std::string main_statement(const std::vector<output_line>& lines, std::size_t at) {
+  const auto has_cause = at > 0 && lines[at].kind == line_kind::error
+                         && lines[at - 1].kind == line_kind::symptom;
+  return joined_statements(has_cause ? std::string{lines[at - 1].text} : "",
+                           whole_statement(lines, at));
 }
 
 /// `weakest` is the least that counts as a statement in this stream.
 stream_excerpt excerpt_of_stream(std::string_view bytes, line_kind weakest) {
   bytes.remove_prefix(bytes.size() - std::min(bytes.size(), excerpt_input_bytes_max));
   const auto text = without_color_codes(bytes);
-  const auto lines = classify_output(text);
+  auto lines = classify_output(text);
+  const auto last = std::find_if(lines.rbegin(), lines.rend(), [](const output_line& line) {
+    return line.kind >= line_kind::plain && line.kind != line_kind::summary;
+  });
+  if (last != lines.rend() && is_ordinary_line(*last) && last->is_negative)
+    last->kind = line_kind::symptom;
   stream_excerpt found;
   const auto main = find_main_error(lines);
   if (main < lines.size())
-    found = {.kind = lines[main].kind, .error = whole_statement(lines, main)};
+    found = {.kind = lines[main].kind, .error = main_statement(lines, main)};
   else if (weakest > line_kind::plain)
     return found;
   if (found.kind == line_kind::exception)
     weakest = line_kind::symptom;
+  else if (found.kind == line_kind::summary)
+    weakest = line_kind::plain;
   const auto first = found.kind >= line_kind::symptom ? main : 0;
   for (auto at = lines.size(); at-- > first && found.last_statement.empty();)
     if (const auto& line = lines[at]; line.kind >= weakest && line.kind != line_kind::summary
                                       && (!line.is_indented || line.kind >= line_kind::error))
-      found.last_statement = whole_statement(lines, at);
+      found.last_statement = printable_line(whole_statement(lines, at), excerpt_characters_max);
   return found;
 }
 
@@ -130,16 +212,8 @@ std::string error_excerpt(std::string_view out, std::string_view err) {
   const auto of_err = excerpt_of_stream(err, line_kind::plain);
   const auto& main = of_out.kind > of_err.kind ? of_out : of_err;
   const auto& last = of_err.last_statement.empty() ? main.last_statement : of_err.last_statement;
-  if (main.error.find(last) != std::string::npos)
-    return printable_line(main.error, excerpt_characters_max);
-  if (main.error.empty())
-    return printable_line(last, excerpt_characters_max);
-  const auto half = excerpt_characters_max / 2;
-  const auto [first, second] = main.kind == line_kind::summary ? std::pair{last, main.error}
-                                                               : std::pair{main.error, last};
-  return printable_line(
-    printable_line(first, excerpt_characters_max - std::min(half, second.size())) + " | " + second,
-    excerpt_characters_max);
+  return main.kind == line_kind::summary ? joined_statements(last, main.error)
+                                         : joined_statements(main.error, last);
 }
 
 std::string failure_headline(const std::string& message, const std::string& excerpt) {

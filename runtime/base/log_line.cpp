@@ -19,6 +19,7 @@ enum log_word_role : std::uint8_t {
   advice_start = 16U,
   /// It complains after `no`, `not`, `too` or `of`.
   negated_word = 32U,
+  negative_word = 64U,
 };
 
 using log_vocabulary = std::unordered_map<std::string_view, unsigned>;
@@ -38,19 +39,26 @@ log_vocabulary make_log_vocabulary() {
   add(complaint_word,
       "error exception traceback fatal panic panicked critical failed failure cannot can't "
       "couldn't doesn't unable denied refused rejected forbidden unauthorized invalid illegal "
-      "unknown unrecognized unexpected unsupported undefined unbound unreachable unavailable "
+      "unknown unrecognized unexpected unexpectedly unsupported undefined unbound unreachable "
+      "unavailable "
       "unterminated unmatched missing malformed corrupt corrupted mismatch exceeded exceeds "
       "expired timed killed aborted aborting segmentation overflow violates deadlock bad broken "
-      "wrong incorrect insufficient differ died halted assertion");
+      "wrong incorrect insufficient differ died terminated halted throwing uncaught unhandled "
+      "assertion");
   add(negated_word, "found such space permitted allowed exist supported valid match set defined "
                     "in a enough many few long large low high memory range bounds route rule");
-  add(filler_word,
-      "a abort aborted aborting above an and another at attempt begin build call cause child code "
-      "command compilation completed direct done due during ended err error errors exception "
-      "execution exit exited exiting fail failed failure failures fatal finished following found "
-      "generated giving halted handling has in is job last ld line make most non nonzero not now "
-      "npm occurred of on passed previous process recent recoverable returned run script skipped "
-      "status step task terminated test tests the to traceback up warning warnings was with zero");
+  add(
+    filler_word,
+    "a abort aborted aborting above an and another at attempt begin build call cause child code "
+    "command compilation compile completed direct done due during ended err error errors exception "
+    "execution exit exited exiting fail failed failure failures fatal finished following found "
+    "generated giving halted handling has in is job last ld line make most non nonzero not now "
+    "npm occurred of on passed previous process program will recent recoverable returned run "
+    "script skipped "
+    "status step task terminated test tests the to traceback up warning warnings was with zero");
+  add(negative_word,
+      "no not nothing never empty only must should need needs require required requires expected "
+      "below above stale still already errors problem problems timeout");
   add(advice_start, "try please see usage for to did re-run run use background learn visit");
   return roles;
 }
@@ -127,9 +135,13 @@ public:
     const auto found = label.kind == line_kind::error ? label : find_complaint();
     if (is_advice(found))
       return {.kind = line_kind::advice};
-    if (names_no_cause() && (found.kind != line_kind::plain || mentions({"status ", "exit code"})))
+    if (names_no_cause() && (found.kind != line_kind::plain || has_exit_status()))
       return {.kind = line_kind::summary, .position = found.position};
-    return found;
+    return {.kind = found.kind,
+            .position = found.position,
+            .is_negative = std::ranges::any_of(words_, [](const log_word& word) {
+              return word.has(negative_word);
+            })};
   }
 
 private:
@@ -139,6 +151,10 @@ private:
     });
   }
 
+  bool has_exit_status() const {
+    return mentions({"exit", "returned"}) && words_.back().is_number() && words_.back().text != "0";
+  }
+
   /// Stack frames, source code, traces of a shell, and the outputs of the step.
   bool is_quotation() const {
     const auto text = line_.substr(line_.find_first_not_of(" \t"));
@@ -146,9 +162,11 @@ private:
       return std::ranges::any_of(prefixes, [&](auto prefix) { return text.starts_with(prefix); });
     };
     const auto gutter = text.find_first_not_of("0123456789 ");
-    return starts({"+ ", "++", "^", "--> ", "LINE ", "[SQL: ", "[parameters: ", "Node.js v",
-                   "goroutine ", "stack backtrace", "stack traceback", "MAESTRO_OUTPUT_"})
-           || (gutter != std::string_view::npos && text[gutter] == '|')
+    return starts({"+ ", "++", "======", "!!!!!!", "^", "--> ", "LINE ",
+                   "[SQL: ", "[parameters: ", "Node.js v", "goroutine ", "stack backtrace",
+                   "stack traceback", "MAESTRO_OUTPUT_"})
+           || (gutter != std::string_view::npos && text[gutter] == '|'
+               && !is_exception_name(words_.front()))
            || (text.size() < line_.size()
                && starts({"at ", "File \"", "from ", "... ", "raise ", "throw "}));
   }
@@ -188,10 +206,17 @@ private:
   /// The first log level or name of an exception decides, if it is near the start.
   line_class find_label() const {
     constexpr int leading_words_max = 8;
+    // A structured log may have its level in any field.
+    const auto field = std::ranges::find_if(words_, [](const log_word& word) {
+      return (word.text == "level" || word.text == "severity")
+             && (word.next == '"' || word.next == '=');
+    });
     auto count = 0;
-    for (std::size_t index = 0; index < words_.size() && count < leading_words_max; ++index) {
+    for (std::size_t index = field == words_.end() ? 0 : field - words_.begin();
+         index < words_.size() && count < leading_words_max; ++index) {
       const auto& word = words_[index];
-      if (is_exception_name(word) && (word.next == ':' || count == 0))
+      if ((is_exception_name(word) && (word.next == ':' || count == 0))
+          || line_.substr(word.position).starts_with("what():"))
         return {.kind = line_kind::exception, .position = word.position};
       if (word.has(error_level) && is_written_as_level(index) && !is_denied(index))
         return {.kind = line_kind::error, .position = word.position};
@@ -228,13 +253,16 @@ private:
     if (first == words_.end() || !first->has(advice_start))
       return false;
     return mentions({"help", "more info", "further info", "details", "usage:", "://", "you mean",
-                     "to see ", "re-run", "run with"})
-           || (found.kind == line_kind::plain && first->text == "please");
+                     "to see ", "to show ", "re-run", "run with"})
+           || (found.kind == line_kind::plain && (first->text == "please" || first->text == "use"));
   }
 
   bool names_no_cause() const {
-    if (mentions({": *** [", "returned non-zero exit status", "compilation aborted"}))
+    if (mentions(
+          {": *** [", "returned non-zero exit status", "compilation aborted", "aborted due to"}))
       return true;
+    if (mentions({"not found"}))
+      return false;
     // The first word may be the name of the program.
     const auto skipped = words_.size() > 2 && words_.front().next == ':' ? 1 : 0;
     return std::all_of(words_.begin() + skipped, words_.end(), [](const log_word& word) {

@@ -22,6 +22,8 @@ enum class line_kind : std::uint8_t {
 struct line_class {
   line_kind kind = line_kind::plain;
   std::size_t position = 0; ///< of the word that decided
+  /// It has a word such as `empty` or `only`, which means a failure only in the last line.
+  bool is_negative = false;
 };
 
 /// Takes linear time. The line may have color codes.

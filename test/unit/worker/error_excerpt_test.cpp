@@ -10,7 +10,7 @@
 using namespace tutti;
 
 TEST_CASE("the excerpts of recorded failures show their errors") {
-  for (const std::string set : {"first", "second"}) {
+  for (const std::string set : {"first", "second", "third"}) {
     std::ostringstream text;
     text << std::ifstream{TUTTI_SOURCE_DIR "/test/fixtures/failures/" + set + ".json"}.rdbuf();
     const auto failures = boost::json::parse(text.str()).as_array();
@@ -21,8 +21,7 @@ TEST_CASE("the excerpts of recorded failures show their errors") {
       };
       const auto excerpt = error_excerpt(field("stdout"), field("stderr"));
       INFO(field("name"), ": ", excerpt);
-      CHECK((excerpt.find(field("error")) == std::string::npos)
-            == failure.as_object().contains("is_missed"));
+      CHECK(excerpt.find(field("error")) != std::string::npos);
     }
   }
 }
