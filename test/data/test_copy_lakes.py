@@ -214,7 +214,7 @@ def test_delta_keeps_the_rules_of_a_table(copy, tmp_path):
 
 @pytest.fixture(scope="module")
 def bucket(tmp_path_factory):
-    server = Minio(tmp_path_factory.mktemp("minio"), MINIO_KMS_SECRET_KEY=f"reports:{base64.b64encode(bytes(32)).decode()}")
+    server = Minio(tmp_path_factory.mktemp("minio"), MINIO_DOMAIN="localhost", MINIO_KMS_SECRET_KEY=f"reports:{base64.b64encode(bytes(32)).decode()}")
     server.make_bucket("lake")
     yield {"name": "lake", "kind": "s3", "url": "s3://lake", "options": {"endpoint": server.url, "access_key": ACCESS_KEY, "secret_key": SECRET_KEY}}
     server.stop()
@@ -236,6 +236,18 @@ def test_a_table_in_s3(copy, tmp_path, bucket, kind):
     with pytest.raises(DataError) as raised:
         copy.records(place("wrong-secret"))
     assert not raised.value.tutti_retryable and "wrong-secret" not in str(raised.value)
+
+
+def test_a_virtual_hosted_endpoint(copy, bucket, monkeypatch):
+    # MinIO also serves as the proxy, so that no name is resolved.
+    for name, value in (("http_proxy", bucket["options"]["endpoint"]), ("no_proxy", "")):
+        monkeypatch.setenv(name, value)
+        monkeypatch.setenv(name.upper(), value)
+    link = bucket | {"options": bucket["options"] | {"endpoint": bucket["options"]["endpoint"].replace("127.0.0.1", "localhost"), "addressing": "virtual"}}
+    assert s3.client(Connection(**link)).generate_presigned_url("get_object", {"Bucket": "lake", "Key": "a"}).startswith("http://lake.localhost:")
+    for place in ({"path": "hosted/a.csv"}, {"path": "hosted/t", "format": "delta"}):
+        copy(copy.file("id\n1\n"), place | {"connection": link}, **APPEND)
+        assert len(copy.records(place | {"connection": bucket})) == 1
 
 
 def test_s3_encrypts_what_a_step_writes(copy, bucket, monkeypatch):

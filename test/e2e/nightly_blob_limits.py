@@ -1,11 +1,14 @@
-"""A cluster without a blob store, whose shard is filled with the logs of steps."""
+"""A cluster without a blob store, whose shard is filled with the logs of steps, and a file that is too large for one request to S3."""
 
 import json
+import shutil
+import subprocess
 
 from executor_harness import Executor, executor_port, make_token
 from files_harness import Run
-from harness import free_address
+from harness import BIN, free_address
 from isolation_harness import job
+from minio_harness import Minio
 
 
 def workflow(name, step):
@@ -25,3 +28,18 @@ def test_logs_leave_space_for_files_and_a_file_that_does_not_fit_fails_its_step(
         assert "blob-store" in Run(node, filler).failure()[1]
     finally:
         executor.stop()
+
+
+def test_a_file_above_5_gib_passes_through_s3(start_node, tmp_path, request):
+    """It needs 11 GiB of disk space."""
+    minio = Minio(tmp_path)
+    request.addfinalizer(lambda: shutil.rmtree(tmp_path / "data"))
+    request.addfinalizer(minio.stop)
+    minio.make_bucket("tutti")
+    node = start_node("--shards", 1, *minio.options("tutti/large"))
+    write = "for size in 1M 300M 3G 5G; do truncate -s $$size made; echo $$size >> made; done"
+    steps = [{"id": "a", "script": write, "output_files": ["made"], "transition": ["b"]},
+             {"id": "b", "script": write + "; cmp made got && rm got", "input_files": {"got": "a/made"}}]
+    jobs = [{"job": step | {"type": "shell", "retry": {"errors": 0, "platform": 0}}} for step in steps]
+    (tmp_path / "large.yaml").write_text("workflow: " + json.dumps({"id": "large", "owner": "ana", "jobs": jobs}))
+    subprocess.run([BIN / "tutti", "run", tmp_path / "large.yaml", "--server", node.address], check=True, timeout=1200)

@@ -83,6 +83,9 @@ class S3Proxy(RecordingServer):
     def respond(self, request):
         if failure := self.rule(request):
             return failure[0], {}, failure[1] if isinstance(failure[1], bytes) else error_document(failure[1]).encode()
+        return self.forward(request)
+
+    def forward(self, request):
         with contextlib.closing(http.client.HTTPConnection(self.minio.address, timeout=PATIENCE)) as connection:
             connection.request(request.method, request.target, request.body, dict(request.headers))
             response = connection.getresponse()
@@ -92,7 +95,7 @@ class S3Proxy(RecordingServer):
         if "list-type=2" in request.target:
             for entry in re.findall(rb"<Contents>.*?</Contents>", body)[self.page_size:]:
                 body = body.replace(entry, b"").replace(b"<IsTruncated>false", b"<IsTruncated>true")
-        return response.status, {}, body
+        return response.status, {"ETag": etag} if (etag := response.getheader("ETag")) else {}, body
 
     def take(self):
         """The requests since the last call."""

@@ -78,6 +78,7 @@ BENCHMARKS = {
     "workers": script("workers.py --restate --seconds 4 --rounds 3", 100, "tutti-bench-worker"),
     "instructions": script("instructions.py", 240, "tutti-bench-worker"),
     "executors": script("executors.py --steps 9000", 450),
+    "s3-transfer": script("s3_transfer.py", 60),
     "backup-load": script("backup.py load --seconds 40", 100),
     "backup-restore": script("backup.py restore --runs 200000", 160),
     "backup-uploads": script("backup.py lag --rate 120 --seconds 120 --uploads", 190),

@@ -139,13 +139,13 @@ def measure_load(args: argparse.Namespace, folder: str) -> dict[str, Any]:
 
 
 @contextlib.contextmanager
-def running_executor(node: Deployment, address: str) -> Iterator[None]:
+def running_executor(node: Deployment, address: str) -> Iterator[int]:
     with subprocess.Popen([node.program, "--role", "executor", "--data", f"{node.folder}/executor", "--join", address,
                            "--process-slots", "64", "--log-file", f"{node.folder}/executor.log"],
                           stdout=subprocess.PIPE, env=os.environ | {"TUTTI_TOKEN": node.tutti("executor", "token")["token"]}) as process:
         try:
             assert process.stdout is not None and process.stdout.readline().startswith(b"ready")
-            yield
+            yield process.pid
         finally:
             process.kill()
 

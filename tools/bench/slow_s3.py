@@ -8,6 +8,7 @@ import threading
 import urllib.parse
 
 PAGE_SIZE = 1000
+PIECE_BYTES = 512 << 10
 
 
 class SlowS3:
@@ -16,6 +17,7 @@ class SlowS3:
     def __init__(self, latency_s: float) -> None:
         self.latency_s = latency_s
         self.objects: dict[str, bytes] = {}
+        self.parts: dict[str, dict[int, bytes]] = {}
         self.requests = 0
         listener = socket.create_server(("127.0.0.1", 0))
         self.url = f"http://127.0.0.1:{listener.getsockname()[1]}"
@@ -29,6 +31,7 @@ class SlowS3:
 
     async def serve_connection(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.suppress(asyncio.IncompleteReadError, ConnectionError), contextlib.closing(writer):
+            writer.get_extra_info("socket").setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while True:
                 head = (await reader.readuntil(b"\r\n\r\n")).decode()
                 method, target, _ = head.split(" ", 2)
@@ -39,11 +42,17 @@ class SlowS3:
                 self.requests += 1
                 await asyncio.sleep(self.latency_s)
                 status, content = self.respond(method, target, head, body)
-                writer.write(b"HTTP/1.1 %d -\r\nContent-Length: %d\r\n\r\n%b" % (status, len(content), b"" if method == "HEAD" else content))
+                writer.write(b'HTTP/1.1 %d -\r\nETag: "0"\r\nContent-Length: %d\r\n\r\n' % (status, len(content)))
+                # In pieces, because the transport copies what the socket does not take immediately.
+                for offset in range(0, 0 if method == "HEAD" else len(content), PIECE_BYTES):
+                    writer.write(content[offset:offset + PIECE_BYTES])
+                    await writer.drain()
 
-    def respond(self, method: str, target: str, head: str, body: bytes) -> tuple[int, bytes]:
+    def respond(self, method: str, target: str, head: str, body: bytes) -> tuple[int, bytes | memoryview]:
         path, _, query = target.partition("?")
         key = urllib.parse.unquote(path).split("/", 2)[2]
+        if query.startswith(("upload", "partNumber")):
+            return 200, self.multipart(method, key, dict(urllib.parse.parse_qsl(query)), body)
         if method == "PUT":
             self.objects[key] = body
             return 200, b""
@@ -54,8 +63,19 @@ class SlowS3:
         if key not in self.objects:
             return 404, b"<Error><Code>NoSuchKey</Code></Error>"
         if span := re.search(r"Range: bytes=(\d+)-(\d+)", head):
-            return 206, self.objects[key][int(span[1]):int(span[2]) + 1]
+            return 206, memoryview(self.objects[key])[int(span[1]):int(span[2]) + 1]
         return 200, self.objects[key]
+
+    def multipart(self, method: str, key: str, query: dict[str, str], body: bytes) -> bytes:
+        if "uploadId" not in query:
+            self.parts[key] = {}
+            return b"<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>"
+        if method == "POST":
+            self.objects[key] = b"".join(part for _, part in sorted(self.parts.pop(key).items()))
+            return b"<CompleteMultipartUploadResult/>"
+        if method == "PUT":
+            self.parts[key][int(query["partNumber"])] = body
+        return b""
 
     def listing(self, query: dict[str, str]) -> bytes:
         prefix, after = query.get("prefix", ""), query.get("start-after", "")

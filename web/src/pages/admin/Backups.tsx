@@ -26,7 +26,7 @@ function BackupForm({ initial, onClose }: { initial: string; onClose: () => void
     <FormDialog title="Back up now" verb="Start" save={save} onClose={onClose}>
       <TextField
         label="Destination"
-        help="An absolute directory on the node, or s3://BUCKET/PREFIX."
+        help="An absolute directory on the node, or s3://BUCKET/PREFIX with optional settings such as ?region=eu-west-1."
         required
         value={to}
         onChange={setTo}
@@ -43,12 +43,32 @@ function Continuous({ status }: { status: BackupStatus['continuous'] }) {
         <code>--backup-to</code> to enable it.
       </p>
     );
-  const { node, to, interval_ms, retention_ms, last_backup_time, error } = status;
+  const { node, to, interval_ms, retention_ms, last_backup_time, error, damage } = status;
   return (
     <div>
       <State kind={error ? 'fail' : 'ok'}>Continuous backup is {error ? 'failing' : 'on'}.</State> n
       {node} writes to {to} every {duration(interval_ms)} and keeps {duration(retention_ms)}. Last
-      backup: {last_backup_time ? <Time at={last_backup_time} format={relative} /> : 'none yet'}.
+      backup:{' '}
+      {last_backup_time ? (
+        <Time at={last_backup_time} format={relative} />
+      ) : damage ? (
+        'none intact'
+      ) : (
+        'none yet'
+      )}
+      .
+      {status.last_check_time && (
+        <>
+          {' '}
+          Last check: <Time at={status.last_check_time} format={relative} />.
+        </>
+      )}
+      {damage?.repaired && (
+        <p>
+          Repaired damage that was found <Time at={damage.time} format={relative} />:{' '}
+          {damage.message}. Earlier backups may be incomplete.
+        </p>
+      )}
       {error && <p className="mistake">{error}</p>}
     </div>
   );

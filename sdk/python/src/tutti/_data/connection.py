@@ -15,7 +15,7 @@ from tutti._data.errors import DataError
 # These say where a connection leads, and a user with the role `view` sees them too.
 _ADDRESS_OPTIONS = frozenset({
     "host", "hostaddr", "port", "user", "username", "dbname", "database", "schema", "catalog", "warehouse", "role", "driver", "sslmode",
-    "endpoint", "region", "host_key", "master", "deploy_mode", "history_url", "rest_url", "spark_submit", "python", "uri",
+    "endpoint", "region", "addressing", "host_key", "master", "deploy_mode", "history_url", "rest_url", "spark_submit", "python", "uri",
 })
 # A shorter value is more likely to be another word or number of the message.
 _HIDDEN_LENGTH_MIN = 4

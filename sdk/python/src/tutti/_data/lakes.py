@@ -36,11 +36,16 @@ def delta_uri(connection: Connection | None, path: str) -> str:
     return os.path.normpath(path)
 
 
-def delta_storage_options(connection: Connection | None) -> dict[str, str] | None:
+def delta_storage_options(connection: Connection | None, uri: str) -> dict[str, str] | None:
     """Call `s3.client` first, which rejects a connection that does not say whose credentials to use."""
     if not connection:
         return None
     options = {"region": "us-east-1"} | connection.options
-    flags = {"aws_allow_http": str(options.get("endpoint")).startswith("http:"), "aws_skip_signature": options.get("anonymous")}
+    is_virtual = options.get("addressing") == "virtual"
+    if is_virtual and options.get("endpoint"):
+        # Unlike boto3, the library expects the bucket in the endpoint.
+        options["endpoint"] = str(options["endpoint"]).replace("://", f"://{uri.split('/')[2]}.", 1)
+    flags = {"aws_allow_http": str(options.get("endpoint")).startswith("http:"), "aws_skip_signature": options.get("anonymous"),
+             "aws_virtual_hosted_style_request": is_virtual}
     return ({name: str(options[key]) for key, name in _DELTA_OPTIONS.items() if key in options}
             | {name: "true" for name, is_set in flags.items() if is_set})

@@ -23,16 +23,19 @@ def client(connection: Connection) -> Any:
 def aws_client(connection: Connection, service: str) -> Any:
     """A boto3 client. It uses the node's own credentials only if the connection says so."""
     connection.check_options("endpoint", "region", "access_key", "secret_key", "session_token", "instance_credentials", "anonymous",
-                             *(_ENCRYPTION_OPTIONS if service == "s3" else ()))
+                             *((*_ENCRYPTION_OPTIONS, "addressing") if service == "s3" else ()))
     encryption(connection)
     options = connection.options
+    if options.get("addressing") not in (None, "path", "virtual"):
+        raise connection.error("addressing must be path or virtual")
+    addressing = options.get("addressing") or ("path" if options.get("endpoint") else "auto")
     has_keys = bool(options.get("access_key") and options.get("secret_key"))
     if [has_keys, options.get("instance_credentials") is True, options.get("anonymous") is True].count(True) != 1:
         raise connection.error("set either access_key and secret_key, or instance_credentials: true, or anonymous: true")
     boto3, botocore = require("boto3", "s3"), require("botocore", "s3")
     settings = require("botocore.config", "s3").Config(
         signature_version=botocore.UNSIGNED if options.get("anonymous") is True else None, connect_timeout=30,
-        retries={"mode": "standard", "total_max_attempts": 3}, s3={"addressing_style": "path" if options.get("endpoint") else "auto"},
+        retries={"mode": "standard", "total_max_attempts": 3}, s3={"addressing_style": addressing},
         # Many services that are compatible with S3 reject the newer checksums.
         request_checksum_calculation="when_required", response_checksum_validation="when_required")
     keys = {"aws_access_key_id": str(options["access_key"]), "aws_secret_access_key": str(options["secret_key"]),

@@ -45,7 +45,7 @@ class _Log:
 
     def table(self, version: int | None = None) -> Any:
         try:
-            return require("deltalake", "delta").DeltaTable(self._uri, version=version, storage_options=lakes.delta_storage_options(self._connection))
+            return require("deltalake", "delta").DeltaTable(self._uri, version=version, storage_options=lakes.delta_storage_options(self._connection, self._uri))
         except require("deltalake.exceptions", "delta").TableNotFoundError:
             raise DataError(f"there is no Delta table at {self._uri}") from None
 

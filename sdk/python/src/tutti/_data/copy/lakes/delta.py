@@ -52,7 +52,7 @@ class Table(LakeTable):
             raise DataError(f"copy.{location.side}.path of a Delta table must be absolute, unless it has an s3 connection")
         self.name = self._store.describe(location.path)[0]
         self._uri = lakes.delta_uri(self.connection, location.path)
-        self._options = lakes.delta_storage_options(self.connection)
+        self._options = lakes.delta_storage_options(self.connection, self._uri)
         self._table: Any = None
 
     def refresh(self) -> None:
