@@ -3,6 +3,7 @@
 #include "actors/admin/backup/backup_service.hpp"
 #include "actors/admin/backup/routes.hpp"
 #include "actors/admin/platform_problems.hpp"
+#include "actors/admin/settings_routes.hpp"
 #include "actors/admin/shell/admin_shell.hpp"
 #include "actors/admin/shell/admin_socket.hpp"
 #include "actors/api/api.hpp"
@@ -33,6 +34,7 @@
 #include "actors/node/security/credential_part.hpp"
 #include "actors/node/security/login_part.hpp"
 #include "actors/node/security/token_notifier.hpp"
+#include "actors/node/settings/settings_part.hpp"
 #include "actors/node/sinks/sink_sender.hpp"
 #include "actors/node/sources/source_scheduler.hpp"
 #include "actors/node/threads/call_pool.hpp"
@@ -113,7 +115,7 @@ public:
                                                  .proxy = proxy_of(options_),
                                                  .secrets = deps.secrets});
     add_routes_of_parts(deps);
-    const http::api api{std::move(deps)};
+    const auto api = with_confirmed_settings(*node_, http::api{std::move(deps)});
     if (auto ok = open_service_port(api); !ok)
       return ok;
     if (auto ok = open_executor_port(api); !ok)
@@ -218,6 +220,7 @@ private:
     if (!made)
       return made.error();
     node_ = std::move(*made);
+    options_ = node_->settings().current();
     return backups_.emplace(*node_, options_, buffer).start();
   }
 
@@ -250,7 +253,7 @@ private:
     return options_.service_listen.empty() ? 0 : node_->files().connections / 4;
   }
 
-  status open_service_port(const http::api& api) {
+  status open_service_port(const http::handler& api) {
     if (options_.service_listen.empty())
       return unit{};
     const client_registry clients{node_->records()};
@@ -274,7 +277,7 @@ private:
     return options_.executor_listen.empty() ? 0 : node_->files().connections / 4;
   }
 
-  status open_executor_port(const http::api& api) {
+  status open_executor_port(const http::handler& api) {
     if (options_.executor_listen.empty())
       return unit{};
     relayed_api for_steps{.serve = on_request_threads(login_.in_front_of(api), *requests_,
@@ -318,6 +321,7 @@ private:
     deps.requests = &request_meter_;
     deps.more_routes.emplace_back([this](http::route_table& to) {
       http::add_metrics_route(to, [this] { return scrape(); });
+      add_settings_routes(to, *node_);
       backup::add_backup_routes(to, *backups_);
     });
     deps.now = deps.rows.now = wall_ms;
@@ -331,8 +335,6 @@ private:
     deps.rows.options = deps.engine_options.get();
     deps.rows.language = deps.language.get();
     deps.default_params = node_->default_params();
-    deps.limits.set_limits(options_);
-    deps.retention_grace_ms = options_.retention_grace_ms;
     deps.node = this;
     node_->credentials()->wire_up(deps);
     deps.rights.login_required = [this] { return node_->login_required(); };
@@ -380,10 +382,13 @@ private:
   }
 
   config::join_options join_options() const override {
-    auto member = options_;
+    auto member = node_->settings().current();
     member.secret_key_file = credential_part::secret_key_file(*node_, options_);
     std::error_code ignored;
-    return config::join_options_of(member, std::filesystem::current_path(ignored));
+    const auto directory = std::filesystem::current_path(ignored);
+    const auto own = config::without_cluster_values(member, node_->settings().state(), directory);
+    return {config::join_options_of(own, directory).arguments,
+            config::join_options_of(member, directory).notes};
   }
 
   boost::json::object node_status() const override {
@@ -406,7 +411,7 @@ private:
                                       ? "this node is starting, or reaches fewer than half of the "
                                         "members or no shard leader; see 'tutti cluster status'"
                                       : "this node is starting"};
-    return std::nullopt;
+    return unconfirmed_settings(*node_);
   }
 
   bool reaches_all_shards() const override { return node_->serving(); }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/background/live_value.hpp"
 #include "actors/http/message.hpp"
 #include "actors/http/server.hpp"
 #include "actors/security/authorization/access_deps.hpp"
@@ -130,6 +131,14 @@ struct api_deps {
     return shards->open_reads(std::move(age_ms));
   }
 
+  /// As the cluster settings are now.
+  model::limits limits() const {
+    model::limits current;
+    if (engine_options)
+      current.set_limits(*engine_options);
+    return current;
+  }
+
   shard_api* shards = nullptr;
   engine::shard_reader rows;
   /// For views over many shards. Absent on a node alone.
@@ -140,8 +149,6 @@ struct api_deps {
   cluster_api* cluster = nullptr;
   std::function<engine::time_ms()> now;
   std::function<std::string()> make_uuid;
-  model::limits limits;
-  engine::time_ms retention_grace_ms = 0; ///< as in `engine_options`
   /// What the operator has set for the params of all workflows; may be null.
   std::shared_ptr<const params::operator_defaults> default_params{};
   /// For what a push tries out.
@@ -149,7 +156,7 @@ struct api_deps {
   /// Where a push is tried out whose expressions take long. Absent: where its request came in.
   std::shared_ptr<const params::slow_lane> slow{};
   /// What the entities decide with, for plans. `protocol` is absent on a node alone.
-  std::shared_ptr<const engine::engine_options> engine_options{};
+  live_value<engine::engine_options> engine_options{};
   std::function<std::uint64_t()> protocol{};
   const node_api* node = nullptr;
   /// Calls a function after a pause.

@@ -164,6 +164,7 @@ result<cluster_seat> join(const config::node_options& options, const std::string
   out.authority = got->identity.authority;
   out.members = got->answer.members;
   out.protocol = got->answer.protocol;
+  out.settings = got->answer.settings;
   out.login_required = got->answer.login_required;
   if (out.node == 0 || out.shards < 1)
     return error{ec::internal, "the node at " + options.join + " did not say which node this is"};

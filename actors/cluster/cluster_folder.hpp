@@ -45,6 +45,7 @@ struct cluster_seat {
   bool removed = false;
   /// Another member has required a login. Only a start with `--login none` takes it back.
   bool login_required = false;
+  std::string settings{}; ///< from the response to its join; the file `settings` supersedes them
   std::string listen{}; ///< where its links listen; empty: at `address`
 
   bool operator==(const cluster_seat&) const = default;
@@ -62,7 +63,7 @@ struct cluster_seat {
       model::field(12, "members_count", &self::members_count),
       model::field(13, "protocol", &self::protocol), model::field(14, "removed", &self::removed),
       model::field(15, "login_required", &self::login_required),
-      model::field(270, "listen", &self::listen));
+      model::field(270, "listen", &self::listen), model::field(1000, "settings", &self::settings));
   }
 };
 

@@ -17,6 +17,7 @@
 #include "actors/node/pod_rules_file.hpp"
 #include "actors/node/runner_setup.hpp"
 #include "actors/node/security/credential_part.hpp"
+#include "actors/node/settings/settings_part.hpp"
 #include "actors/node/sources/check_jobs.hpp"
 #include "actors/node/threads/scheduler_policy.hpp"
 #include "actors/node/uuid.hpp"
@@ -36,6 +37,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <future>
 #include <thread>
 
 namespace tutti::actors {
@@ -126,10 +128,12 @@ node::node(const ::tutti::config::node_options& options)
 result<std::unique_ptr<node>> node::start(const ::tutti::config::node_options& options,
                                           const store_tuner& tune) {
   std::unique_ptr<node> made{new node{options}};
-  if (auto ok = made->open(tune); !ok)
-    return ok.error();
-  if (auto ok = made->spawn(); !ok)
-    return ok.error();
+  auto ok = made->open(tune);
+  if (ok)
+    ok = made->spawn();
+  if (!ok && ok.error().code == ec::bad_request && made->settings_)
+    return made->settings_->explain(ok.error());
+  TUTTI_TRY(ok);
   return made;
 }
 
@@ -140,10 +144,7 @@ status node::open(const store_tuner& tune) {
       return read.error();
     default_params_ = std::move(*read);
   }
-  auto pod_rules = read_pod_rules(options_);
-  if (!pod_rules)
-    return pod_rules.error();
-  pod_rules_ = std::move(*pod_rules);
+  TUTTI_TRY(read_pod_rules(options_));
   if (auto ok = prepare_data_folder(options_.data); !ok)
     return ok;
   resources_
@@ -170,6 +171,8 @@ status node::open(const store_tuner& tune) {
   if (!folder)
     return folder.error();
   shards_ = folder->shards;
+  TUTTI_TRY(adopt_settings(static_cast<std::uint64_t>(folder->node_id), *seat ? &**seat : nullptr));
+  pod_rules_ = TUTTI_TRY(read_pod_rules(options_));
   files_ = budget_of_process(options_, {seat->has_value(),
                                         !kubernetes_of(options_, real_surroundings()).api.empty()});
   options_.process_slots = static_cast<std::int64_t>(files_.process_slots);
@@ -184,6 +187,14 @@ status node::open(const store_tuner& tune) {
     cluster_ = std::make_unique<cluster_part>(std::move(**seat), options_, shards_,
                                               make_daemon_host(options_, later_.emplace()));
   return open_runner(*folder);
+}
+
+status node::adopt_settings(std::uint64_t id, const cluster_seat* seat) {
+  if (seat && !::tutti::config::is_given(options_, "cluster-name"))
+    options_.cluster_name = seat->cluster;
+  settings_ = std::make_shared<settings_part>(*this, options_, id, seat);
+  const auto own = std::exchange(options_, settings_->current());
+  return seat ? ::tutti::config::validate_adopted(own, options_) : unit{};
 }
 
 status node::open_store(const data_folder& folder, const store_tuner& tune) {
@@ -220,8 +231,11 @@ status node::open_runner(const data_folder& folder) {
   if (!runner)
     return runner.error();
   runner_ = std::move(*runner);
+  const auto keep_ms = [settings = settings_] {
+    return settings->retention_delay_ms() > 0 ? 0 : settings->current().step_log_retention_ms;
+  };
   cleaner_ = std::make_shared<worker::run_cleaner>(
-    runner_, worker::cleaner_options{.keep_ms = options_.step_log_retention_ms,
+    runner_, worker::cleaner_options{.keep_ms = keep_ms,
                                      .now_ms = wall_ms,
                                      .reserve_bytes = options_.reserve_disk_bytes});
   return unit{};
@@ -250,6 +264,7 @@ status node::spawn() {
   for (engine::shard_no shard = 0; shard < shards_; ++shard)
     caf::anon_send(map_->keeper(shard), wire::begin{});
   watch_clock();
+  settings_->start([this] { apply_settings(); });
   blobs_->start();
   // The first look makes the ballast, or logs that the disk is full.
   resources_->disk_shortage();
@@ -287,13 +302,13 @@ void node::start_gateway() {
 void node::start_keepers() {
   const auto memory = ::tutti::config::plan_memory(::tutti::config::memory_of_machine());
   const auto language = process_language();
-  const auto limits = engine_options();
+  engine_options_.replace(make_engine_options());
   for (engine::shard_no shard = 0; shard < shards_; ++shard) {
     keeper_deps deps;
     deps.shard = shard;
     deps.entity.now = wall_ms;
     deps.entity.make_uuid = make_uuid;
-    deps.entity.options = limits;
+    deps.entity.options = engine_options_;
     shard_sinks_.push_back(deps.entity.sinks);
     deps.entity.language = language;
     deps.entity.slow = slow_.lane();
@@ -327,6 +342,7 @@ status node::open_links() {
   around.executor = executor_;
   around.keepers = map_;
   around.load = this;
+  around.settings = std::bind_front(&settings_part::for_new_member, settings_);
   around.read_log = [runner = runner_](const std::string& uuid, bool of_stderr, std::int64_t offset,
                                        std::int64_t limit) -> result<log_answered> {
     auto piece = runner->read_log(uuid, of_stderr ? "stderr" : "stdout", offset, limit);
@@ -356,6 +372,8 @@ void node::watch_clock() {
 }
 
 node::~node() {
+  if (settings_)
+    settings_->stop();
   // Transfers that the blob store cancels must not be reported as failures.
   if (file_part_)
     file_part_->runner()->stop();
@@ -411,6 +429,19 @@ node::~node() {
 void node::ask(engine::entity_id to, engine::message_ptr what,
                std::function<void(result<engine::answer>)> done, std::int64_t patience_ms) {
   caf::anon_send(gateway_, wire::ask{std::move(to), std::move(what), std::move(done), patience_ms});
+}
+
+result<engine::answer> node::ask_and_wait(engine::entity_id to, engine::message_ptr what,
+                                          std::chrono::milliseconds timeout) {
+  const auto promise = std::make_shared<std::promise<result<engine::answer>>>();
+  auto response = promise->get_future();
+  ask(
+    std::move(to), std::move(what),
+    [promise](result<engine::answer> outcome) { promise->set_value(std::move(outcome)); },
+    timeout.count());
+  if (response.wait_for(timeout) != std::future_status::ready)
+    return error{ec::timeout, "the shard did not respond in time; the change may still take effect"};
+  return response.get();
 }
 
 bool node::serving() const {

@@ -57,6 +57,8 @@ class deadline_checker;
 class file_part;
 class node_isolation;
 class pool_handle;
+class settings_part;
+struct cluster_seat;
 
 /// For tests: changes how the store is opened, for example to a disk with faults.
 using store_tuner = std::function<void(storage::rocks_options&)>;
@@ -83,6 +85,10 @@ public:
   /// `patience_ms` 0 = the usual one.
   void ask(engine::entity_id to, engine::message_ptr what,
            std::function<void(result<engine::answer>)> done, std::int64_t patience_ms = 0);
+
+  /// For threads that may wait.
+  result<engine::answer> ask_and_wait(engine::entity_id to, engine::message_ptr what,
+                                      std::chrono::milliseconds timeout);
 
   /// All shards serve, here or, as far as this node has heard, on others.
   bool serving() const;
@@ -155,7 +161,9 @@ public:
   /// Whether callers must log in, and steps have only the rights of their owners. Any thread.
   bool login_required() const;
 
-  std::shared_ptr<const engine::engine_options> engine_options() const;
+  settings_part& settings() const { return *settings_; }
+
+  const live_value<engine::engine_options>& engine_options() const { return engine_options_; }
 
   /// Null on a node that is alone.
   cluster_part* cluster() const { return cluster_.get(); }
@@ -168,6 +176,9 @@ private:
   explicit node(const ::tutti::config::node_options& options);
 
   status open(const store_tuner& tune);
+  status adopt_settings(std::uint64_t id, const cluster_seat* seat);
+  std::shared_ptr<const engine::engine_options> make_engine_options() const;
+  void apply_settings();
   status open_store(const data_folder& folder, const store_tuner& tune);
   status open_runner(const data_folder& folder);
   status spawn();
@@ -187,7 +198,9 @@ private:
   void start_pods(const executor_deps& work);
   void start_caller(const executor_deps& work);
 
-  ::tutti::config::node_options options_;
+  ::tutti::config::node_options options_; ///< with the cluster settings as of the start
+  std::shared_ptr<settings_part> settings_;
+  live_value<engine::engine_options> engine_options_;
   std::shared_ptr<record_store> records_ = std::make_shared<record_store>();
   engine::shard_no shards_ = 0;
   std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();

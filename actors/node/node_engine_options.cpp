@@ -4,6 +4,7 @@
 #include "actors/node/node.hpp"
 #include "actors/node/runner_setup.hpp"
 #include "actors/node/security/credential_part.hpp"
+#include "actors/node/settings/settings_part.hpp"
 #include "actors/security/authorization/checks.hpp"
 #include "actors/security/authorization/connection_tags.hpp"
 #include "actors/security/authorization/grants.hpp"
@@ -11,11 +12,24 @@
 #include "config/options/owner_weights.hpp"
 #include "runtime/base/list_text.hpp"
 
+#include <caf/send.hpp>
+
 namespace tutti::actors {
 
-std::shared_ptr<const engine::engine_options> node::engine_options() const {
+void node::apply_settings() {
+  const auto before = engine_options_->retention;
+  engine_options_.replace(make_engine_options());
+  // A coordinator that does not lead drops this, and checks its census when it starts to lead.
+  for (engine::shard_no shard = 0; engine_options_->retention != before && shard < shards_; ++shard)
+    caf::anon_send(map_->keeper(shard),
+                   wire::request{.to = engine::census_entity(shard),
+                                 .what = engine::make_message(engine::resume_entity{})});
+}
+
+std::shared_ptr<const engine::engine_options> node::make_engine_options() const {
+  const auto& options = settings_->current();
   auto limits = std::make_shared<engine::engine_options>();
-  limits->set_limits(options_);
+  limits->set_limits(options);
   limits->shards = shards_;
   limits->login_required = [this] { return login_required(); };
   limits->role_on_workflow = [records = records_](const auto& user, const auto& id,
@@ -27,9 +41,9 @@ std::shared_ptr<const engine::engine_options> node::engine_options() const {
     auto found = TUTTI_TRY(find_project(*records, name));
     return found ? std::make_shared<const model::project>(std::move(*found)) : nullptr;
   };
-  limits->identity_token_max_lifetime_ms = options_.identity_token_max_lifetime_ms;
+  limits->identity_token_max_lifetime_ms = options.identity_token_max_lifetime_ms;
   limits->public_url = [part = credentials_] { return part->public_url(); };
-  limits->restricted_step_types = split_list(options_.restricted_step_types);
+  limits->restricted_step_types = split_list(options.restricted_step_types);
   limits->require_of_user = [records = records_](const std::string& user,
                                                  const access::right& right) -> status {
     // No connection has a colon in its name, so only the check of a tag matches.
@@ -38,29 +52,30 @@ std::shared_ptr<const engine::engine_options> node::engine_options() const {
       return unit{};
     return http::require_of_user(*records, user, right);
   };
-  limits->retention = {.max_age_ms = options_.run_retention_ms == 0 ? model::forever_ms
-                                                                    : options_.run_retention_ms,
-                       .keep_failed_ms = options_.failed_run_retention_ms,
-                       .max_runs = options_.runs_kept_max,
-                       .min_runs = options_.runs_kept_min,
-                       .default_age = options_.run_retention_ms == policy::run_retention_ms};
-  if (auto weights = ::tutti::config::parse_owner_weights(options_.owner_weights))
+  limits->retention = {.max_age_ms = options.run_retention_ms == 0 ? model::forever_ms
+                                                                   : options.run_retention_ms,
+                       .keep_failed_ms = options.failed_run_retention_ms,
+                       .max_runs = options.runs_kept_max,
+                       .min_runs = options.runs_kept_min,
+                       .default_age = options.run_retention_ms == policy::run_retention_ms};
+  if (auto weights = ::tutti::config::parse_owner_weights(options.owner_weights))
     limits->owner_weights = std::move(*weights);
-  limits->priority_aging_ms = options_.priority_aging_ms;
-  limits->retention_grace_ms = options_.retention_grace_ms;
+  limits->priority_aging_ms = options.priority_aging_ms;
+  limits->retention_delay_ms = std::bind_front(&settings_part::retention_delay_ms, settings_);
+  limits->retention_grace_ms = options.retention_grace_ms;
   limits->run_as = isolation_->policy();
-  limits->environment = options_.environment;
-  limits->runs_steps = options_.process_slots > 0;
-  limits->job_lease_ms = options_.executor_lease_ms;
-  limits->cluster_name = options_.cluster_name;
+  limits->environment = options.environment;
+  limits->runs_steps = options.process_slots > 0;
+  limits->job_lease_ms = options.executor_lease_ms;
+  limits->cluster_name = options.cluster_name;
   limits->kubernetes = static_cast<bool>(pods_);
   limits->kubernetes_pod_rules = pod_rules_;
   limits->default_params = default_params_;
-  limits->notebook_ignore_image = options_.notebook_ignore_image;
-  limits->has_mail_relay = !mail_settings_of(options_).relay.empty();
-  limits->mail_from = mail_sender_of(options_);
-  limits->sendmail = find_sendmail(options_).value_or(options_.sendmail);
-  limits->papermill = program_path(options_.papermill, real_surroundings());
+  limits->notebook_ignore_image = options.notebook_ignore_image;
+  limits->has_mail_relay = !mail_settings_of(options).relay.empty();
+  limits->mail_from = mail_sender_of(options);
+  limits->sendmail = find_sendmail(options).value_or(options.sendmail);
+  limits->papermill = program_path(options.papermill, real_surroundings());
   return limits;
 }
 

@@ -1,6 +1,7 @@
 #include "config/load/loader.hpp"
 
 #include "config/load/manual.hpp"
+#include "config/settings/adoption.hpp"
 
 #include <algorithm>
 
@@ -9,9 +10,14 @@ namespace tutti::config {
 result<loaded<node_options>> load_node_options(int argc, const char* const* argv,
                                                const environment& variables) {
   auto found = load(node_table(), argc, argv, variables);
-  if (found && found->what == outcome::run)
-    if (auto ok = validate(found->options); !ok)
-      return ok.error();
+  if (!found || found->what != outcome::run)
+    return found;
+  const auto& options = found->options;
+  std::error_code ignored;
+  const auto adopts_settings
+    = !options.is_executor() && !options.init_cluster
+      && (!options.join.empty() || std::filesystem::exists(options.data + "/cluster", ignored));
+  TUTTI_TRY(adopts_settings ? validate_before_adoption(options) : validate(options));
   return found;
 }
 
@@ -24,7 +30,7 @@ std::string node_manual() {
          "Usage: tuttid --data DIR [--name VALUE]...\n\n"
          "Every option is a flag, an environment variable and a key of the TOML file that\n"
          "--config names. Flags override variables, variables override the file, and the file\n"
-         "overrides the defaults.\n\n"
+         "overrides the cluster settings ('tutti cluster settings') and the defaults.\n\n"
          + manual(printed(node_table(), node_options{}))
          + "\n"
            "Switches:\n"

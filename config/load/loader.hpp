@@ -61,6 +61,9 @@ result<loaded<Options>> load(const std::vector<option<Options>>& table, int argc
     return ok.error();
   if (line->check_ready)
     found.what = outcome::check_ready;
+  if constexpr (requires { found.options.given; })
+    for (const auto& x : settings)
+      found.options.given.push_back(x.name);
   if (line->print_config)
     found.what = outcome::print_config;
   return found;

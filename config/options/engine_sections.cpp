@@ -52,8 +52,8 @@ lines engine_lines() {
                                 "Maximum nesting depth of loops.")},
     {scope::live, integer<self>("run-params-max", &self::run_params_max, {0, 10'000},
                                 "Maximum number of run parameters in a start or restart request.")},
-    {scope::live, text("environment", &self::environment, 100,
-                       "Value that 'params.getExecutionEnvironment()' returns in expressions.")},
+    {scope::cluster, text("environment", &self::environment, 100,
+                          "Value that 'params.getExecutionEnvironment()' returns in expressions.")},
     {scope::machine, integer("timers-in-memory", &self::timers_in_memory, {16, 1'000'000},
                              "Number of timers per shard to keep in memory. Later timers stay on "
                              "disk. The default is one per 2 MB of memory, at most 4096.")},

@@ -2,30 +2,19 @@
 
 #include "config/options/cluster_options.hpp"
 #include "config/options/node_options.hpp"
-#include "runtime/base/list_text.hpp"
 
 #include <fmt/format.h>
-
-#include <algorithm>
 
 namespace tutti::config {
 
 namespace {
 
-/// The identity and capacity of a machine, and what a new member gets from the cluster.
-constexpr auto options_of_one_node
-  = "data,http,config,log-level,log-file,node-id,listen,advertise,join,join-timeout,init-cluster,"
-    "zone,labels,token,token-file,cluster-name,shards,replicas,dead-after,http-threads,workers,"
-    "timers-in-memory,entities-in-memory,process-slots,process-memory,process-cpus,gpu-devices,"
-    "warm-memory,environment-cache,bundle-cache,sandbox-cgroup,write-buffer-bytes,"
-    "block-cache-bytes,reserve-disk-bytes,driver-memory";
-
 std::string value_for_new_member(const option<node_options>& entry, std::string value,
                                  const std::filesystem::path& directory,
                                  std::vector<std::string>& notes) {
   const auto name = entry.name;
-  if (const auto scheme = value.find("://"); scheme != std::string::npos) {
-    if (is_s3_url(value) || value.find_first_of("@?", scheme) == std::string::npos)
+  if (value.find("://") != std::string::npos) {
+    if (!may_contain_password(value))
       return value;
     notes.push_back(fmt::format("Fill in the URL of --{}, which may contain a password.", name));
     return "URL";
@@ -51,11 +40,11 @@ std::string value_for_new_member(const option<node_options>& entry, std::string 
 
 join_options join_options_of(const node_options& member, const std::filesystem::path& directory) {
   const node_options defaults;
-  const auto omitted = split_list(options_of_one_node);
   join_options out;
   for (const auto& entry : node_table()) {
     const auto value = entry.print(member);
-    if (value == entry.print(defaults) || std::ranges::count(omitted, entry.name) > 0)
+    if (value == entry.print(defaults) || entry.applies_to == scope::machine
+        || entry.applies_to == scope::initial)
       continue;
     out.arguments.push_back(fmt::format("--{}", entry.name));
     if (entry.what == kind::boolean)

@@ -96,6 +96,17 @@ bool is_host(std::string_view text) {
 
 } // namespace
 
+bool is_given(const node_options& options, std::string_view name) {
+  return std::ranges::count(options.given, name) > 0;
+}
+
+bool may_contain_password(const std::string& value) {
+  const auto scheme = value.find("://");
+  return scheme != std::string::npos && !is_s3_url(value)
+         && value.find_first_of(",= ") > scheme
+         && value.find_first_of("@?", scheme) != std::string::npos;
+}
+
 std::vector<std::string> http_allowed_hosts_of(const node_options& options) {
   auto out = split(options.http_allowed_hosts);
   for (auto& host : out)

@@ -32,6 +32,8 @@ struct node_options : workflow_limits,
                       mail_options,
                       blob_options,
                       backup_options {
+  /// No option: the names of those that the command line, the environment or the file has.
+  std::vector<std::string> given{};
   std::string data;
   endpoint http{"127.0.0.1", 8080};
   std::string config;
@@ -165,6 +167,12 @@ struct node_options : workflow_limits,
 
 /// Every option of a node, once.
 const std::vector<option<node_options>>& node_table();
+
+/// Whether the operator has set the option on this node, even if to its default.
+bool is_given(const node_options& options, std::string_view name);
+
+/// Whether a value is a URL with a login or a query. The query of an S3 location has no secrets.
+bool may_contain_password(const std::string& value);
 
 /// `http_allowed_hosts` as a list, in lower case.
 std::vector<std::string> http_allowed_hosts_of(const node_options& options);

@@ -28,6 +28,8 @@ MAY_USE = {
     "runtime": ["runtime/base", "runtime/model"],
     "storage": ["runtime/base", "storage/journal"],
     "config": ["runtime/base", "config/options"],
+    "config/settings": ["runtime/base", "runtime/model", "config/options"],
+    "config/load": ["runtime/base", "config/options", "config/settings"],
     **{f"actors/{layer}": ["runtime", "storage/journal", "storage/raft", "config/options",
                            *(f"actors/{lower}" for lower in ACTOR_LAYERS[:index])]
        for index, layer in enumerate(ACTOR_LAYERS)},

@@ -6,6 +6,7 @@
 #include "actors/node/executors/executor_directory.hpp"
 #include "actors/node/executors/executor_node.hpp"
 #include "actors/node/log_sink.hpp"
+#include "actors/node/settings/settings_part.hpp"
 #include "actors/node/version.hpp"
 #include "actors/transport/sockets/readiness.hpp"
 #include "config/load/loader.hpp"
@@ -23,6 +24,7 @@
 #include <filesystem>
 #include <iostream>
 #include <memory>
+#include <optional>
 #include <thread>
 
 namespace {
@@ -84,9 +86,29 @@ bool serves_or_stops(const actors::node& node, const stop_request& stop,
   return true;
 }
 
-int serve(const config::node_options& options, const sigset_t& signals) {
-  const auto stop = std::make_shared<stop_request>();
-  std::thread{watch_signals, signals, stop, options.log_file}.detach();
+/// A member that starts without a majority learns the cluster settings later.
+bool must_restart(actors::settings_part& settings, const stop_request& stop,
+                  std::chrono::steady_clock::time_point deadline) {
+  while (stop.signal == 0 && std::chrono::steady_clock::now() < deadline
+         && settings.phase() == actors::settings_phase::unconfirmed)
+    settings.await_phase(std::chrono::milliseconds{100});
+  return stop.signal == 0 && settings.phase() == actors::settings_phase::needs_restart;
+}
+
+void announce_ready(actors::service& service, const std::string& data) {
+  log::info("ready", {{"http", service.address()},
+                      {"data", data},
+                      {"node", std::to_string(service.nucleus().id())}});
+  std::cout << "ready http=" << service.address()
+            << " data=" << std::filesystem::absolute(data).string() << std::endl;
+  if (auto told = net::tell_readiness(); !told)
+    log::warning("readiness-not-told", {{"why", told.error().message}});
+}
+
+/// Returns the exit code, or nothing if the node has to start again with other cluster settings.
+std::optional<int> serve_once(config::node_options& options,
+                              const std::shared_ptr<stop_request>& stop, bool& is_announced) {
+  using clock = std::chrono::steady_clock;
   auto service = actors::service::start(options);
   if (!service)
     return fail(cannot_start, service.error());
@@ -108,15 +130,16 @@ int serve(const config::node_options& options, const sigset_t& signals) {
   } else if (!serves_or_stops(node, *stop, std::chrono::seconds{60}))
     return fail(cannot_start, {ec::unavailable, "the shards of " + options.data
                                                   + " cannot be read; see the log lines above"});
+  const auto is_outdated = must_restart(node.settings(), *stop,
+                                        clock::now() + std::chrono::seconds{node.serving() ? 5 : 0});
   // It may have been told to end meanwhile, as a node that is no member any more.
-  if (stop->signal == 0) {
-    log::info("ready", {{"http", (*service)->address()},
-                        {"data", options.data},
-                        {"node", std::to_string(node.id())}});
-    std::cout << "ready http=" << (*service)->address()
-              << " data=" << std::filesystem::absolute(options.data).string() << std::endl;
-    if (auto told = net::tell_readiness(); !told)
-      log::warning("readiness-not-told", {{"why", told.error().message}});
+  if (stop->signal == 0 && !is_outdated && !std::exchange(is_announced, true))
+    announce_ready(**service, options.data);
+  if (must_restart(node.settings(), *stop, clock::time_point::max())) {
+    log::info("restarting", {{"why", "cluster settings have changed while this node was down"}});
+    options.http.port = config::read_endpoint((*service)->address())->port;
+    (*service)->drain();
+    return std::nullopt;
   }
   stop->signal.wait(0);
   log::info("draining", {{"signal", std::to_string(stop->signal)}});
@@ -124,6 +147,14 @@ int serve(const config::node_options& options, const sigset_t& signals) {
   service->reset();
   log::info("stopped");
   return 0;
+}
+
+int serve(config::node_options options, const sigset_t& signals) {
+  const auto stop = std::make_shared<stop_request>();
+  std::thread{watch_signals, signals, stop, options.log_file}.detach();
+  for (auto is_announced = false;;)
+    if (const auto code = serve_once(options, stop, is_announced))
+      return *code;
 }
 
 int create_cluster(const config::node_options& options) {

@@ -3,6 +3,7 @@
 #include "actors/admin/backup/responsible_member.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/node.hpp"
+#include "actors/node/settings/settings_part.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/engine/state/pause.hpp"
 
@@ -91,6 +92,8 @@ continuous_backup::continuous_backup(actors::node& owner, replica_access& replic
     checker_(*target_, stopping, std::mt19937_64{std::random_device{}()}()) {}
 
 void continuous_backup::poll() {
+  if (node_.settings().phase() != actors::settings_phase::confirmed)
+    return;
   if (!is_responsible()) {
     chain_.reset();
     return;
@@ -99,7 +102,7 @@ void continuous_backup::poll() {
   continue_chain();
   const auto is_outdated = !chain_ || chain_->writer->is_chain_long()
                            || source_.now() - chain_->set_start_time
-                                >= options_.backup_retention_ms;
+                                >= node_.settings().current().backup_retention_ms;
   // A new chain must not count on a blob that a running check is about to remove.
   if (is_outdated && !check_.valid() && std::chrono::steady_clock::now() >= next_chain_)
     replace_chain();
@@ -172,7 +175,8 @@ void continuous_backup::replace_chain() {
     const std::lock_guard guard{lock_};
     pending_blobs_ = static_cast<std::int64_t>(count);
   };
-  auto started = start_chain(node_, source_, target_, options_.backup_retention_ms,
+  auto started = start_chain(node_, source_, target_,
+                             node_.settings().current().backup_retention_ms,
                              {.on_progress = on_progress, .on_pending_blobs = on_pending_blobs});
   *is_starting = false;
   const auto now = std::chrono::steady_clock::now();
@@ -240,11 +244,14 @@ void continuous_backup::abandon_chain(const chain_damage& damage) {
 /// On a thread of its own, because a set can have millions of files. It never deletes the newest
 /// set, which is the only one that gets backups now.
 void continuous_backup::start_retention() {
+  if (node_.settings().retention_delay_ms() > 0)
+    return;
   if (retention_.valid()
       && retention_.wait_for(std::chrono::seconds{0}) != std::future_status::ready)
     return;
   retention_ = std::async(std::launch::async, [this, first = chain_->first] {
-    const auto ok = apply_retention(*target_, first, options_.backup_retention_ms);
+    const auto ok = apply_retention(*target_, first,
+                                    node_.settings().current().backup_retention_ms);
     const std::lock_guard guard{lock_};
     retention_error_ = ok ? "" : ok.error().message;
     failures_ += ok ? 0 : 1;
@@ -283,7 +290,7 @@ boost::json::object continuous_backup::describe() const {
   boost::json::object state{{"node", node_.id()},
                             {"to", options_.backup_to},
                             {"interval_ms", options_.backup_interval_ms},
-                            {"retention_ms", options_.backup_retention_ms},
+                            {"retention_ms", node_.settings().current().backup_retention_ms},
                             {"age_ms", health().value_or(backup_health{}).age_ms}};
   const std::lock_guard guard{lock_};
   if (last_backup_time_ != 0)

@@ -165,10 +165,10 @@ result<recovery_report> recover_cluster(const std::vector<std::filesystem::path>
                 : affected.error();
   if (ok)
     ok = copy_node_files(group.nodes, data);
-  if (ok)
-    ok = target.finish(shards, group.login_required);
   TUTTI_TRY(ok);
-  return recovery_report{channels, std::move(*affected)};
+  auto settings = TUTTI_TRY(detach_settings(target.store(), data));
+  TUTTI_TRY(target.finish(shards, group.login_required));
+  return recovery_report{channels, std::move(*affected), std::move(settings)};
 }
 
 } // namespace tutti::backup

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/admin/backup/restored_settings.hpp"
 #include "actors/admin/backup/run_repair.hpp"
 
 #include <filesystem>
@@ -10,6 +11,7 @@ struct recovery_report {
   /// Pairs of shards between which messages were lost or will be repeated.
   std::int64_t repaired_channels = 0;
   std::vector<affected_run> runs{};
+  restored_settings settings{};
 };
 
 /// Builds a paused single node in `data` from the stopped survivors of a cluster that has lost its

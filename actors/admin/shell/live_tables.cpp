@@ -2,6 +2,7 @@
 #include "actors/admin/shell/command.hpp"
 #include "actors/admin/shell/context.hpp"
 #include "actors/executors/workers/job_broker.hpp"
+#include "actors/node/settings/settings_part.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/tables.hpp"
 #include "runtime/jobs/broker/counts.hpp"
@@ -142,7 +143,7 @@ status add_shard_tables(context& ctx, row_list& out) {
 
 status add_config(context& ctx, row_list& out) {
   for (const auto& x : config::node_table()) {
-    auto value = x.print(ctx.options);
+    auto value = x.print(ctx.node.settings().current());
     for (const auto* word : {"token", "secret", "key", "password"})
       if (x.what == config::kind::text && x.name.find(word) != std::string::npos && !value.empty())
         value = "***";

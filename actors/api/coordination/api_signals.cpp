@@ -71,10 +71,10 @@ void announce(const api_deps& deps, const request& asked, responder to) {
     return to(to_response({ec::bad_request, validation_failure, {"name " + *flaw}}));
   if (auto ok = require(asked, {access::role::run, access::resource::signal, body->name}); !ok)
     return to(to_response(ok.error()));
-  if (auto size = std::ssize(asked.body); size > deps.limits.definition_max_bytes)
+  if (auto size = std::ssize(asked.body); size > deps.limits().definition_max_bytes)
     return to(to_response({ec::bad_request, "signal [" + body->name + "] has "
                                               + std::to_string(size) + " bytes, more than "
-                                              + std::to_string(deps.limits.definition_max_bytes)}));
+                                              + std::to_string(deps.limits().definition_max_bytes)}));
   param_reader read{asked};
   const auto strict = read.flag("strict", asks_for_problems(asked.accept));
   if (read.refusal())

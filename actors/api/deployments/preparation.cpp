@@ -67,7 +67,7 @@ public:
       project_(options.target.project),
       rows_(deps.rows.of(engine::deployments_entity(project_))),
       draft_{.target = options.target,
-             .limits = deps.limits,
+             .limits = deps.limits(),
              .stored_templates = engine::views::templates_of(deps.rows),
              .language = deps.language.get(),
              .rows = &deps.rows,

@@ -40,16 +40,16 @@ status check_call_shape(const std::vector<model::step>& steps) {
 /// A push also tries to evaluate the params. A call is about to evaluate them anyway.
 status check_call_definition(const api_deps& deps, const model::workflow_create_request& call,
                              const model::workflow& pushed) {
-  auto found = model::violations(call, deps.limits);
+  auto found = model::violations(call, deps.limits());
   if (found.empty())
-    found = unsupported_parts(call.workflow, *deps.language, deps.limits.strict_push);
+    found = unsupported_parts(call.workflow, *deps.language, deps.limits().strict_push);
   if (!found.empty())
     return bad_request(found.front());
   const auto retained = engine::bundles_of(pushed);
   for (const auto& digest : engine::bundles_of(call.workflow))
     if (!retained.contains(digest))
       return bad_request("the bundle " + digest + " is not part of the workflow's version");
-  return model::check_graph(call.workflow, deps.limits.strict_push);
+  return model::check_graph(call.workflow, deps.limits().strict_push);
 }
 
 /// The owner's permissions are not enough: whoever pushed the driver, or set its params, was

@@ -10,6 +10,7 @@
 #include "actors/http/errors.hpp"
 #include "actors/http/filters.hpp"
 #include "actors/http/gzip.hpp"
+#include "actors/security/secrets/secret_store.hpp"
 #include "actors/shard/entity/activity_meter.hpp"
 #include "runtime/base/api_limits.hpp"
 #include "runtime/base/text.hpp"
@@ -161,10 +162,15 @@ json_result survey_attention(survey_call& call) {
 
 json_result survey_resume_plan(survey_call& call) {
   const auto first = call.filters.number("first", 200, 1, 10'000);
-  const auto ok = call.filters.check();
-  return ok
-           ? engine::views::resume_plan(call.rows, call.deps.now(), static_cast<std::size_t>(first))
-           : ok.error();
+  TUTTI_TRY(call.filters.check());
+  auto plan = TUTTI_TRY(
+    engine::views::resume_plan(call.rows, call.deps.now(), static_cast<std::size_t>(first)));
+  const auto ids = TUTTI_TRY(call.deps.secrets->key_ids_in_use());
+  const auto ring = call.deps.secrets->keys();
+  auto& keys = plan.as_object()["secret_keys"].emplace_array();
+  for (const auto& id : ids)
+    keys.push_back(boost::json::object{{"id", id}, {"available", ring && ring->has(id)}});
+  return plan;
 }
 
 json_result survey_failures(survey_call& call) {

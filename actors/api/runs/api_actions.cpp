@@ -171,7 +171,7 @@ void start(bool dry_run, const api_deps& deps, const request& asked, const respo
   auto body = read_body<model::workflow_start_request>(asked, "WorkflowStartRequest");
   if (!body)
     return to(to_response(body.error()));
-  if (auto found = model::violations(*body, deps.limits); !found.empty())
+  if (auto found = model::violations(*body, deps.limits()); !found.empty())
     return to(to_response({ec::bad_request, validation_failure, std::move(found)}));
   auto& by = body->initiator;
   if (by.type > model::initiator_type::signal)

@@ -71,7 +71,7 @@ void restart_instance(const deps_ptr& shared, const request& asked, const respon
                                                                   "WorkflowInstanceRestartRequest");
   if (!body)
     return to(to_response(body.error()));
-  if (auto found = model::violations(*body, deps.limits); !found.empty())
+  if (auto found = model::violations(*body, deps.limits()); !found.empty())
     return to(to_response({ec::bad_request, validation_failure, std::move(found)}));
   if (const auto earlier = earlier_restart(deps, *action, body->request_id); !earlier || *earlier)
     return to(earlier ? answer_of(engine::answer{**earlier}) : to_response(earlier.error()));
@@ -137,7 +137,7 @@ void restart_step(const deps_ptr& shared, const request& asked, const responder&
   auto body = read_body<model::step_instance_restart_request>(asked, "StepInstanceRestartRequest");
   if (!body)
     return to(to_response(body.error()));
-  if (auto found = model::violations(*body, deps.limits); !found.empty())
+  if (auto found = model::violations(*body, deps.limits()); !found.empty())
     return to(to_response({ec::bad_request, validation_failure, std::move(found)}));
   if (const auto earlier = earlier_restart(deps, *action, body->request_id); !earlier || *earlier)
     return to(earlier ? step_restarted(**earlier) : to_response(earlier.error()));

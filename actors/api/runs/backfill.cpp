@@ -75,7 +75,7 @@ result<views::backfill_request> read_backfill_request(const api_deps& deps, cons
       return body_error(read.error());
     model::workflow_start_request start;
     start.run_params = *read;
-    if (auto found = model::violations(start, deps.limits); !found.empty())
+    if (auto found = model::violations(start, deps.limits()); !found.empty())
       return error{ec::bad_request, validation_failure, std::move(found)};
     access::mark_supplied(*read);
     TUTTI_TRY(check_param_rights(asked, out.workflow_id, "default", *read));

@@ -15,9 +15,9 @@ retention_plan_for(const api_deps& deps, const std::string& workflow_id,
   if (!properties || !properties->retention
       || !model::retention_flaws(*properties->retention).empty())
     return engine::retention_plan{};
-  return engine::views::preview_retention_change(deps.rows, workflow_id, *properties->retention,
-                                                 {.now = deps.now(),
-                                                  .grace_ms = deps.retention_grace_ms});
+  return engine::views::preview_retention_change(
+    deps.rows, workflow_id, *properties->retention,
+    {.now = deps.now(), .grace_ms = deps.engine_options->retention_grace_ms});
 }
 
 } // namespace

@@ -66,7 +66,7 @@ result<engine::start_trial> make_step_trial(const api_deps& deps, const request&
   if (!step_id)
     return bad_request("the parameter 'step_id' is missing");
   auto body = TUTTI_TRY(read_body<model::workflow_start_request>(asked, "WorkflowStartRequest"));
-  if (auto found = model::violations(body, deps.limits); !found.empty())
+  if (auto found = model::violations(body, deps.limits()); !found.empty())
     return error{ec::bad_request, validation_failure, std::move(found)};
   const auto version = read.required_text("version");
   const auto stored = TUTTI_TRY(engine::views::workflow_definition(deps.rows, id, version));
@@ -99,7 +99,7 @@ status check_probe(const api_deps& deps, const request& asked,
   std::optional<params::timed_evaluator> brief;
   if (deps.slow)
     brief.emplace(*deps.language, deps.slow->short_time());
-  auto verdict = judge_push(definition, deps.limits, brief ? *brief : *deps.language, deps.now(),
+  auto verdict = judge_push(definition, deps.limits(), brief ? *brief : *deps.language, deps.now(),
                             engine::views::templates_of(deps.rows), asked.user,
                             deps.default_params.get());
   if (brief && brief->over())

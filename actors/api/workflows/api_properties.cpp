@@ -34,7 +34,7 @@ void change_properties(const api_deps& deps, const request& asked, const respond
   if (!body)
     return to(to_response(body.error()));
   if (body->properties) {
-    auto found = model::violations(*body->properties, deps.limits);
+    auto found = model::violations(*body->properties, deps.limits());
     for (auto& x : cron::violations(*body->properties))
       found.push_back(std::move(x));
     if (!found.empty())

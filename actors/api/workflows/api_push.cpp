@@ -126,13 +126,13 @@ struct submission {
 using verdict_use = void (*)(submission&, push_verdict);
 
 push_verdict judge(const submission& x, const params::expression_evaluator& language) {
-  auto verdict = judge_push(x.body, x.deps->limits, language, x.deps->now(),
+  auto verdict = judge_push(x.body, x.deps->limits(), language, x.deps->now(),
                             engine::views::templates_of(x.deps->rows), x.asked.user,
                             x.deps->default_params.get());
   // Maestro's response to a JSON body has no details.
   if ((x.yaml || asks_for_problems(x.asked.accept)) && verdict.invalid
       && verdict.invalid->details.empty())
-    if (auto size = size_mistake(x.body, x.deps->limits.definition_max_bytes))
+    if (auto size = size_mistake(x.body, x.deps->limits().definition_max_bytes))
       verdict.invalid->details.push_back(std::move(*size));
   return verdict;
 }
@@ -381,7 +381,7 @@ json::array hints_json(const submission& x) {
 
 /// Why a push would be refused, also where Maestro's validation does not say it.
 std::optional<error> refusal_of_push(const submission& x, const push_verdict& verdict) {
-  if (auto size = x.readable ? size_mistake(x.body, x.deps->limits.definition_max_bytes)
+  if (auto size = x.readable ? size_mistake(x.body, x.deps->limits().definition_max_bytes)
                              : std::nullopt)
     return bad_request(std::move(*size));
   if (verdict.invalid || verdict.unfit)

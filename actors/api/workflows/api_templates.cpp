@@ -48,7 +48,7 @@ void put_template(const api_deps& deps, template_source read, const request& ask
   auto body = has_jobs ? read_yaml_template(asked.body, find, hints) : read(asked);
   if (body && has_jobs)
     body->owner = model::user{asked.user, {}, false};
-  auto checked = body ? template_from_body(std::move(*body), deps.limits) : body.error();
+  auto checked = body ? template_from_body(std::move(*body), deps.limits()) : body.error();
   if (!checked)
     return to(to_response(checked.error()));
   auto& made = *checked;
@@ -57,7 +57,7 @@ void put_template(const api_deps& deps, template_source read, const request& ask
     asked.notes->side_effects.emplace_back("job_type", model::json_text(model::value{job_type}));
   }
   auto warnings = check_template(*made.definition, has_jobs ? asked.body : std::string_view{},
-                                 deps.limits, *deps.language, find);
+                                 deps.limits(), *deps.language, find);
   if (!warnings)
     return to(to_response(warnings.error()));
   std::ranges::move(dsl::to_strings(hints), std::back_inserter(*warnings));

@@ -61,13 +61,15 @@ std::int64_t run_cleaner::today() const {
   return options_.now_ms() / day_ms;
 }
 
-/// True if more is left to remove.
-bool run_cleaner::sweep() {
-  auto more = runner_->remove_ended_before(today() - (options_.keep_ms + day_ms - 1) / day_ms,
-                                           sweep_most);
+/// Returns the time until the next sweep.
+std::chrono::seconds run_cleaner::sweep() {
+  const auto keep_ms = options_.keep_ms();
+  if (keep_ms == 0)
+    return std::chrono::seconds{1};
+  auto more = runner_->remove_ended_before(today() - (keep_ms + day_ms - 1) / day_ms, sweep_most);
   if (!more)
     log::warning("old-runs-not-removed", {{"why", more.error().message}});
-  return more && *more;
+  return more && *more ? std::chrono::seconds{0} : sweep_pause;
 }
 
 void run_cleaner::perform(const task& what) {
@@ -116,8 +118,8 @@ background_task::time_point run_cleaner::step() {
     spares_until_ = now + spares_idle_max;
   else if (now >= spares_until_)
     runner_->drop_spares();
-  if (now >= next_sweep_ && !sweep())
-    next_sweep_ = now + sweep_pause;
+  if (now >= next_sweep_)
+    next_sweep_ = now + sweep();
   const auto until = relieve_disk()
                        ? now
                        : std::min(next_sweep_,

@@ -15,8 +15,8 @@
 namespace tutti::worker {
 
 struct cleaner_options {
-  /// Logs and results of ended attempts stay for this long; whole days count.
-  std::int64_t keep_ms = 30LL * 24 * 3600 * 1000;
+  /// Logs and results of ended attempts stay for this long; whole days count. 0: not known yet.
+  std::function<std::int64_t()> keep_ms;
   std::function<std::int64_t()> now_ms;
   /// The free space that the store needs. The oldest logs go before the disk gets that full.
   std::int64_t reserve_bytes = 0;
@@ -56,7 +56,7 @@ private:
   void add(task what);
   void perform(const task& what);
   background_task::time_point step();
-  bool sweep();
+  std::chrono::seconds sweep();
   bool relieve_disk();
   bool perform_some();
   std::int64_t today() const;

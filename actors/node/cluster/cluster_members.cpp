@@ -248,6 +248,9 @@ void cluster_part::on_join(const link::join_request& asked, link::join_reply ans
   auto newcomer = link::digest_of(asked.key_request);
   if (!digest || !newcomer)
     return refuse(digest ? newcomer.error() : digest.error());
+  const auto settings = settings_ ? settings_() : std::string{};
+  if (!settings)
+    return refuse(settings.error());
   cluster::join_node order;
   order.digest = *digest;
   order.node.address = asked.address;
@@ -257,7 +260,7 @@ void cluster_part::on_join(const link::join_request& asked, link::join_reply ans
   order.node.version = asked.version;
   order.node.protocol_min = asked.protocol_min;
   order.node.protocol_max = asked.protocol_max;
-  ask(std::move(order), [this, refuse, answer,
+  ask(std::move(order), [this, refuse, answer, settings,
                          request = asked.key_request](const result<engine::answer>& x) {
     if (!x)
       return refuse(x.error());
@@ -268,6 +271,7 @@ void cluster_part::on_join(const link::join_request& asked, link::join_reply ans
     yes.cluster = made->whole.name;
     yes.node = made->node;
     yes.members = addresses_of(*made);
+    yes.settings = *settings;
     yes.shards = shards_;
     yes.login_required = login_required_ || any_requires_login(*made);
     yes.protocol = made->whole.protocol;

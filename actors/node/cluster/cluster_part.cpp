@@ -139,6 +139,7 @@ status cluster_part::open(surroundings around) {
     executor_ = around.executor;
   }
   load_ = around.load;
+  settings_ = std::move(around.settings);
   if (auto ok = start_courier(around.log); !ok)
     return ok;
   rows_ = std::make_shared<cluster_rows>(around.store, links_, around.log, shards_);

@@ -73,6 +73,8 @@ public:
     const node_load* load = nullptr; ///< outlives the actors
     /// Logs that lie here.
     log_source read_log;
+    /// For `join_answer::settings`. May be null.
+    std::function<result<std::string>()> settings{};
   };
 
   status open(surroundings around);
@@ -225,6 +227,7 @@ private:
   engine::shard_no shards_;
   std::shared_ptr<node_host> host_;
   const node_load* load_ = nullptr;
+  std::function<result<std::string>()> settings_;
   std::shared_ptr<node_links> links_;
   std::shared_ptr<caretaker> care_;
   std::shared_ptr<cluster_rows> rows_;

@@ -91,7 +91,8 @@ status executor_process::open_runners() {
   TUTTI_TRY(runner);
   runner_ = std::move(*runner);
   cleaner_ = std::make_unique<worker::run_cleaner>(
-    runner_, worker::cleaner_options{.keep_ms = left_run_retention_ms, .now_ms = executor_wall_ms});
+    runner_, worker::cleaner_options{.keep_ms = [] { return left_run_retention_ms; },
+                                     .now_ms = executor_wall_ms});
   sandbox_source sandboxes{
     .plan = [this](const auto& job) { return isolation_->plan(job, login_required_); },
     .may_wait = [this](const auto& job) { return isolation_->plan_may_wait(job, login_required_); },

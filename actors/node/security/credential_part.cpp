@@ -5,6 +5,7 @@
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/node_reads.hpp"
+#include "actors/node/settings/settings_part.hpp"
 #include "actors/security/audit/audit_log.hpp"
 #include "actors/security/authentication/oidc_issuer.hpp"
 #include "actors/security/authorization/checks.hpp"
@@ -101,7 +102,7 @@ std::shared_ptr<identity_issuer> identity_issuer_of(const node& of,
                                            options.identity_key_rotation_ms);
 }
 
-audit_deps audit_deps_of(node& of, const config::node_options& options) {
+audit_deps audit_deps_of(node& of) {
   const auto store = [&of](const engine::append_audit& batch,
                            std::function<void(result<std::int64_t>)> done) {
     of.ask(engine::audit_entity(), engine::make_message(batch),
@@ -112,7 +113,12 @@ audit_deps audit_deps_of(node& of, const config::node_options& options) {
              done(stored ? stored->version_id : std::int64_t{0});
            });
   };
-  return {store, wall_ms, of.id(), options.audit_retention_ms, options.audit_max_bytes};
+  const auto limits = [&settings = of.settings()] {
+    const auto may_delete = settings.retention_delay_ms() == 0;
+    const auto& options = settings.current();
+    return audit_limits{options.audit_retention_ms, options.audit_max_bytes, may_delete};
+  };
+  return {store, wall_ms, of.id(), limits};
 }
 
 /// Marks an error that the user has to fix, so that the step is not retried.
@@ -136,11 +142,15 @@ std::string credential_part::secret_key_file(const node& of, const config::node_
   return key.is_named || std::filesystem::exists(key.file, ignored) ? key.file : std::string{};
 }
 
-result<std::shared_ptr<credential_part>>
-credential_part::make(node& of, const config::node_options& options) {
+status credential_part::check(const config::node_options& options) {
   TUTTI_TRY(step_server::check(options));
   TUTTI_TRY(check_identity_issuer(options));
-  TUTTI_TRY(check_public_url(options.public_url));
+  return check_public_url(options.public_url);
+}
+
+result<std::shared_ptr<credential_part>>
+credential_part::make(node& of, const config::node_options& options) {
+  TUTTI_TRY(check(options));
   const auto key = locate_secret_key(of, options);
   auto secrets = std::make_shared<secret_store>(of.records(), key);
   if (key.is_named) {
@@ -160,7 +170,7 @@ credential_part::credential_part(node& of, config::node_options options,
     secrets_(std::move(secrets)),
     tokens_(std::make_shared<step_tokens>(step_token_deps_of(of, options_))),
     identity_(identity_issuer_of(of, options_)),
-    audit_(std::make_shared<audit_log>(audit_deps_of(of, options_))) {}
+    audit_(std::make_shared<audit_log>(audit_deps_of(of))) {}
 
 void credential_part::wire_up(http::api_deps& deps) const {
   deps.credentials = node_.credentials();
@@ -169,10 +179,12 @@ void credential_part::wire_up(http::api_deps& deps) const {
   deps.identity = identity_;
   deps.rights.restricted_step_types = split_list(options_.restricted_step_types);
   deps.audit = audit_;
-  if (options_.audit != "off")
-    deps.rights.audit = http::audit_hook(audit_, [this] {
-      return options_.audit == "all" || node_.login_required();
-    });
+  auto record = http::audit_hook(audit_, [this] {
+    return node_.settings().current().audit == "all" || node_.login_required();
+  });
+  deps.rights.audit = [this, record = std::move(record)](const auto& request, const auto* route) {
+    return node_.settings().current().audit == "off" ? nullptr : record(request, route);
+  };
 }
 
 void credential_part::set_port(std::uint16_t port) {
@@ -185,7 +197,7 @@ void credential_part::set_port(std::uint16_t port) {
 }
 
 std::string credential_part::public_url() const {
-  auto url = options_.public_url;
+  auto url = node_.settings().current().public_url;
   if (url.empty()) {
     auto host = options_.http.host;
     if (::utsname system{}; (host == "0.0.0.0" || host == "::") && ::uname(&system) == 0)
@@ -335,7 +347,8 @@ status credential_part::require_of_owner(const engine::credential_request& reque
   auto allowed = node_.login_required()
                    ? http::require_of_user(*node_.records(), order.owner, right)
                    : status{unit{}};
-  if (!allowed && allowed.error().code == ec::forbidden && options_.audit != "off")
+  if (!allowed && allowed.error().code == ec::forbidden
+      && node_.settings().current().audit != "off")
     audit_->add({.user = order.owner,
                  .via = order.workflow_id + "/"
                         + std::to_string(order.instance_id != 0 ? order.instance_id

@@ -34,6 +34,9 @@ public:
   /// The file with the keys for secrets, also if no option names it. Empty if there is none.
   static std::string secret_key_file(const node& of, const config::node_options& options);
 
+  /// Checks the URLs in the options.
+  static status check(const config::node_options& options);
+
   /// Fails if the options name a key file that cannot be used.
   static result<std::shared_ptr<credential_part>> make(node& of,
                                                        const config::node_options& options);
@@ -53,6 +56,8 @@ public:
   void wire_up(http::api_deps& deps) const;
 
   const std::shared_ptr<step_tokens>& tokens() const { return tokens_; }
+
+  const secret_store& secrets() const { return *secrets_; }
 
   const audit_log& audit() const { return *audit_; }
 

@@ -23,6 +23,12 @@ void audit_budget::limit::refill(bucket& one, std::int64_t now_ms) const {
   one = {std::max(0.0, one.used - static_cast<double>(elapsed_ms) * bytes_per_ms), now_ms};
 }
 
+void audit_budget::resize(std::int64_t log_bytes, std::int64_t retention_ms) {
+  const audit_budget resized{log_bytes, retention_ms};
+  caller_limit_ = resized.caller_limit_;
+  shared_limit_ = resized.shared_limit_;
+}
+
 bool audit_budget::charge(const std::string& caller, std::int64_t bytes, std::int64_t now_ms) {
   shared_limit_.refill(shared_, now_ms);
   if (shared_.used >= shared_limit_.bytes)

@@ -14,6 +14,9 @@ public:
   /// `retention_ms` may be 0 for no limit.
   audit_budget(std::int64_t log_bytes, std::int64_t retention_ms);
 
+  /// Keeps what callers have used.
+  void resize(std::int64_t log_bytes, std::int64_t retention_ms);
+
   /// False, and nothing is charged, if the caller's budget or the shared one is used up.
   bool charge(const std::string& caller, std::int64_t bytes, std::int64_t now_ms);
 

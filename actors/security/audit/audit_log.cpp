@@ -202,8 +202,12 @@ background_task::time_point audit_log::step(background_task::time_point now) {
 }
 
 engine::append_audit audit_log::take_batch() {
+  auto limits = deps_.limits();
+  budget_.resize(limits.max_bytes, limits.retention_ms);
+  if (!limits.may_delete)
+    limits = {.max_bytes = INT64_MAX};
   engine::append_audit out{
-    deps_.node, auth::random_hex(8), {}, deps_.retention_ms, deps_.max_bytes};
+    deps_.node, auth::random_hex(8), {}, limits.retention_ms, limits.max_bytes};
   std::size_t bytes = 0;
   while (!queue_.empty() && std::ssize(out.entries) < engine::audit_batch_max
          && bytes < audit_batch_bytes_max) {

@@ -17,6 +17,12 @@
 
 namespace tutti::actors {
 
+struct audit_limits {
+  std::int64_t retention_ms = 0; ///< 0: unlimited
+  std::int64_t max_bytes = 0;
+  bool may_delete = true;
+};
+
 struct audit_deps {
   /// Commits a batch. Calls back once, on any thread, with the number of old entries that the size
   /// limit has evicted.
@@ -24,8 +30,7 @@ struct audit_deps {
     store{};
   std::function<engine::time_ms()> now{};
   std::uint64_t node = 0;
-  std::int64_t retention_ms = 0;
-  std::int64_t max_bytes = 0;
+  std::function<audit_limits()> limits{};
 };
 
 /// Whether an entry is charged to its caller's `audit_budget`, and only counted beyond it.
@@ -40,7 +45,7 @@ class audit_log {
 public:
   explicit audit_log(audit_deps deps)
     : deps_(std::move(deps)),
-      budget_(deps_.max_bytes, deps_.retention_ms) {}
+      budget_(deps_.limits().max_bytes, deps_.limits().retention_ms) {}
 
   audit_log(const audit_log&) = delete;
   audit_log& operator=(const audit_log&) = delete;
@@ -57,7 +62,7 @@ public:
   /// After it `store` is not called any more. From one thread.
   void stop();
 
-  std::int64_t retention_ms() const { return deps_.retention_ms; }
+  std::int64_t retention_ms() const { return deps_.limits().retention_ms; }
 
   /// Entries that were only counted.
   std::int64_t omitted_total() const { return omitted_total_; }

@@ -82,6 +82,14 @@ result<key_ring> key_ring::read(const std::string& file) {
   return out;
 }
 
+std::vector<std::string> key_ring::ids() const {
+  std::vector<std::string> out;
+  out.reserve(keys_.size());
+  for (const auto& one : keys_)
+    out.push_back(one.id);
+  return out;
+}
+
 result<std::string> key_ring::seal(std::string_view name, std::string_view value) const {
   const auto nonce = TUTTI_TRY(unpredictable_bytes(gcm_nonce_bytes));
   std::string text{value};

@@ -20,6 +20,8 @@ public:
   /// Ids are hashes of the keys, and may be shown.
   const std::string& current_id() const { return keys_.front().id; }
 
+  std::vector<std::string> ids() const;
+
   bool has(std::string_view id) const { return find(id) != nullptr; }
 
   /// Nonce, ciphertext and tag; a stored form. The box opens only under the same `name`.

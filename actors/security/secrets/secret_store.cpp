@@ -11,6 +11,8 @@
 #include "runtime/model/secret.hpp"
 #include "runtime/model/stored.hpp"
 
+#include <set>
+
 namespace tutti::actors {
 
 namespace {
@@ -162,6 +164,16 @@ result<reseal_progress> secret_store::reseal() {
   if (!changes.empty())
     TUTTI_TRY(records_->write_and_wait(std::move(changes)));
   return out;
+}
+
+result<std::vector<std::string>> secret_store::key_ids_in_use() const {
+  std::set<std::string> ids;
+  const auto collect = [&](const std::string&, const sealed_secret& secret) {
+    ids.insert(secret.key_id);
+    return true;
+  };
+  TUTTI_TRY(each({}, collect));
+  return std::vector<std::string>(ids.begin(), ids.end());
 }
 
 result<key_ring> secret_store::keys() const {

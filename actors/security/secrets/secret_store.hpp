@@ -82,6 +82,9 @@ public:
 
   result<key_ring> keys() const;
 
+  /// The keys with which the stored secrets are encrypted, sorted.
+  result<std::vector<std::string>> key_ids_in_use() const;
+
 private:
   status create_key();
   error lacks_key(const std::string& name, const sealed_secret& x) const;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/background/live_value.hpp"
 #include "actors/shard/entity/shard_sinks.hpp"
 #include "actors/shard/messages/shard_messages.hpp"
 #include "runtime/engine/messages/outcome.hpp"
@@ -30,7 +31,7 @@ struct entity_deps {
   /// Wall clock in ms; tests pass a simulated one.
   std::function<engine::time_ms()> now;
   std::function<std::string()> make_uuid;
-  std::shared_ptr<const engine::engine_options> options;
+  live_value<engine::engine_options> options;
   std::shared_ptr<const engine::row_reader> rows;
   std::shared_ptr<const params::expression_evaluator> language;
   /// Where decisions go on whose expressions take long. Absent: nowhere, they take what they need.

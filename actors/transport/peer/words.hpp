@@ -99,6 +99,7 @@ struct join_answer {
   std::uint64_t protocol = 1; ///< that it uses
   bool try_later = false;     ///< refused only for now
   bool login_required = false;
+  std::string settings{}; ///< an encoded `config::settings_state`
 
   bool operator==(const join_answer&) const = default;
 
@@ -109,7 +110,8 @@ struct join_answer {
       model::field(3, "node", &self::node), model::field(4, "certificate", &self::certificate),
       model::field(5, "members", &self::members), model::field(6, "shards", &self::shards),
       model::field(7, "protocol", &self::protocol), model::field(8, "try_later", &self::try_later),
-      model::field(9, "login_required", &self::login_required));
+      model::field(9, "login_required", &self::login_required),
+      model::field(1000, "settings", &self::settings));
   }
 };
 

@@ -512,6 +512,9 @@ struct engine_options : workflow_limits {
   std::function<result<std::shared_ptr<const model::project>>(std::string_view)> find_project{};
   std::int64_t identity_token_max_lifetime_ms = 0; ///< 0: unknown
   std::function<std::string()> public_url{}; ///< of the web UI, without a final slash; may be null
+  /// Positive while the node cannot be sure of the cluster's retention settings. Nothing expires
+  /// then, and sweeps are repeated after this time.
+  std::function<time_ms()> retention_delay_ms = [] { return time_ms{0}; };
 
   bool checks_rights() const { return login_required && login_required(); }
 };

@@ -113,8 +113,9 @@ status plan_forgetting(signal_memory& mem, const surroundings& around, outcome& 
   auto kept_ms = around.options->signal_retention_ms;
   if (kept_ms == 0)
     return unit{};
+  const auto delay_ms = around.options->retention_delay_ms();
   const auto longest_wait = std::max(
-    {kept_ms + kept_ms / slack_part, telling_pause_ms, around.options->deletion_pause_ms});
+    {kept_ms + kept_ms / slack_part, telling_pause_ms, around.options->deletion_pause_ms, delay_ms});
   // The timer was set under a longer retention.
   if (state.forget_due > around.now + longest_wait)
     out.timers.push_back({false, timer_kind::deletion, std::exchange(state.forget_due, 0), 0});
@@ -134,7 +135,7 @@ status plan_forgetting(signal_memory& mem, const surroundings& around, outcome& 
   if (created == 0)
     return unit{};
   auto pause = state.oldest > state.told ? telling_pause_ms : around.options->deletion_pause_ms;
-  state.forget_due = std::max(created + kept_ms + kept_ms / slack_part, around.now + pause);
+  state.forget_due = std::max(created + kept_ms + kept_ms / slack_part, around.now + std::max(pause, delay_ms));
   out.timers.push_back({true, timer_kind::deletion, state.forget_due, 0});
   return unit{};
 }
@@ -146,7 +147,7 @@ status forget_instances(signal_memory& mem, const timer_fired& timer, const surr
   if (timer.due != state.forget_due)
     return unit{};
   state.forget_due = 0;
-  if (kept_ms == 0)
+  if (kept_ms == 0 || around.options->retention_delay_ms() > 0)
     return unit{};
   if (state.latest - state.oldest < around.options->signals_kept) {
     const auto written = TUTTI_TRY(last_write_of_unused_table(mem, around));

@@ -70,10 +70,11 @@ private:
       trigger_.undated_time = around_.now;
     const auto kept_ms = around_.options->signal_retention_ms;
     const auto end = (came == 0 ? trigger_.undated_time : came) + kept_ms;
-    if (end <= around_.now && budget_.has_room())
+    const auto delay_ms = around_.options->retention_delay_ms();
+    if (end <= around_.now && delay_ms == 0 && budget_.has_room())
       return true;
     const auto due = std::max(end + kept_ms / expiry_slack_part,
-                              around_.now + around_.options->deletion_pause_ms);
+                              around_.now + around_.options->deletion_pause_ms + delay_ms);
     found_.next_due = found_.next_due == 0 ? due : std::min(found_.next_due, due);
     return false;
   }

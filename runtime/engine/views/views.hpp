@@ -57,7 +57,7 @@ struct shard_reader {
   std::function<time_ms()> now{};
   /// Why no node can ever run a job with these needs; empty if one can. May be absent.
   std::function<std::string(const model::job_needs&)> why_unschedulable{};
-  /// For views that evaluate what a run would announce. May be absent.
+  /// For views that evaluate what a run would announce, as of the node's start. May be absent.
   const engine_options* options = nullptr;
   const params::expression_evaluator* language = nullptr;
   /// Where lists look for what is `visible`. Null: everywhere.

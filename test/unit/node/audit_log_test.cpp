@@ -17,8 +17,10 @@ constexpr std::chrono::seconds timeout{60};
 actors::audit_deps deps_with(decltype(actors::audit_deps::store) store) {
   return {.store = std::move(store),
           .now = [] { return 1; },
-          .retention_ms = 86'400'000,
-          .max_bytes = 1'000'000};
+          .limits =
+            [] {
+              return actors::audit_limits{86'400'000, 1'000'000};
+            }};
 }
 
 } // namespace

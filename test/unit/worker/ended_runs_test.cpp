@@ -126,7 +126,7 @@ TEST_CASE("a run that was put away keeps its logs until it is too old") {
   constexpr std::int64_t day = 24LL * 3600 * 1000;
   std::atomic<std::int64_t> now = 1000 * day;
   {
-    worker::run_cleaner cleaner{runner, {2 * day, [&] { return now.load(); }}};
+    worker::run_cleaner cleaner{runner, {[] { return 2 * day; }, [&] { return now.load(); }}};
     cleaner.forget("u");
     CHECK(eventually([&] { return fs::exists(at.path / "ended/1000/u"); }));
     auto log = runner->read_log("u", "stdout", 0, 100);
@@ -136,13 +136,13 @@ TEST_CASE("a run that was put away keeps its logs until it is too old") {
   now = 1002 * day;
   fs::create_directories(at.path / "ended/999/older");
   {
-    worker::run_cleaner cleaner{runner, {2 * day, [&] { return now.load(); }}};
+    worker::run_cleaner cleaner{runner, {[] { return 2 * day; }, [&] { return now.load(); }}};
     // Newest days are looked at first, so this one was passed over when the older one is gone.
     CHECK(eventually([&] { return !fs::exists(at.path / "ended/999"); }));
     CHECK(fs::exists(at.path / "ended/1000/u"));
   }
   now = 1003 * day;
-  worker::run_cleaner cleaner{runner, {2 * day, [&] { return now.load(); }}};
+  worker::run_cleaner cleaner{runner, {[] { return 2 * day; }, [&] { return now.load(); }}};
   CHECK(eventually([&] { return !fs::exists(at.path / "ended/1000"); }));
   CHECK_FALSE(runner->read_log("u", "stdout", 0, 100));
 }
@@ -153,7 +153,7 @@ TEST_CASE("a part of a day of retention counts as a whole one") {
   at.make("ended/1000/kept");
   at.make("ended/999/older");
   constexpr std::int64_t day = 24LL * 3600 * 1000;
-  worker::run_cleaner cleaner{runner_in(at, ended), {day + day / 2, [] { return 1002 * day; }}};
+  worker::run_cleaner cleaner{runner_in(at, ended), {[] { return day + day / 2; }, [] { return 1002 * day; }}};
   CHECK(eventually([&] { return !fs::exists(at.path / "ended/999"); }));
   CHECK(fs::exists(at.path / "ended/1000/kept"));
 }
@@ -166,7 +166,7 @@ TEST_CASE("a folder that nobody had put away goes while the node runs on") {
   std::ofstream{result} << "{}";
   constexpr std::int64_t day = 24LL * 3600 * 1000;
   std::atomic<std::int64_t> now = 1000 * day;
-  worker::run_cleaner cleaner{runner_in(at, ended), {2 * day, [&] { return now.load(); }}};
+  worker::run_cleaner cleaner{runner_in(at, ended), {[] { return 2 * day; }, [&] { return now.load(); }}};
   REQUIRE(eventually([&] { return !fs::exists(at.path / "ended/990"); }));
   CHECK(fs::exists(result));
   fs::last_write_time(result, fs::file_time_type::clock::now() - 25h);

@@ -1,5 +1,6 @@
 #include "config/options/values.hpp"
 #include "runtime/base/units.hpp"
+#include "tools/ctl/actions/cluster_settings.hpp"
 #include "tools/ctl/actions/lists.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
@@ -98,9 +99,12 @@ std::string cluster_page(const json_value& answer, const look& how) {
   return out;
 }
 
+/// The two flags use a route that servers of earlier releases have too.
 exit_code set_cluster(const invocation& call) {
+  if (!call.given.words.empty())
+    return set_cluster_settings(call);
   if (!call.given.has("replicas") && !call.given.has("dead-after"))
-    return report_usage(call, "--replicas, --dead-after or both are required");
+    return report_usage(call, "--replicas, --dead-after or both are required, or NAME=VALUE");
   std::string target = "/api/v3/cluster/settings?";
   if (call.given.has("replicas")) {
     auto replicas = config::read_integer(call.given.text("replicas"), {1, 7});
@@ -144,6 +148,11 @@ std::string resume_plan_page(const json_value& plan, const look& how) {
   if (const auto downtime_ms = number_of(plan, "downtime_ms"); downtime_ms > 0)
     out += "The restored state is " + duration_text(downtime_ms)
            + " old. Timeouts are extended by that time.\n";
+  for (const auto& key : elements_of(plan, "secret_keys"))
+    out += "Secrets need the key " + one_line(text_of(key, "id"))
+           + (text_of(key, "available") == "true"
+                ? ", which this node has.\n"
+                : ", which is MISSING; add it to secret-key-file before you resume.\n");
   table page{{"KIND", "RUN", "STEP", "WHAT HAPPENS"}, {}};
   for (const auto& item : elements_of(plan, "elements")) {
     const auto loop = text_of(item, "loop_step_id");
@@ -189,11 +198,26 @@ std::vector<command> cluster_subcommands() {
       .run = show_cluster,
     },
     {
+      .name = "settings",
+      .summary = "show the cluster settings, and where members differ",
+      .flags = {{"all", 0, "", "include the settings that have their default"}},
+      .run = show_cluster_settings,
+    },
+    {
       .name = "set",
       .summary = "change cluster settings",
-      .flags = {{"replicas", 0, "N", "replicas of each shard: 1, 3, 5 or 7"},
+      .arguments = {"[NAME=VALUE...]", 0, SIZE_MAX},
+      .flags = {{"force", 0, "", "allow a change that deletes history"},
+                {"replicas", 0, "N", "replicas of each shard: 1, 3, 5 or 7"},
                 {"dead-after", 0, "TIME", "time until an unreachable node's replicas move"}},
       .run = set_cluster,
+    },
+    {
+      .name = "unset",
+      .summary = "return settings to the members' options or the default",
+      .arguments = {"NAME...", 1, SIZE_MAX},
+      .flags = {{"force", 0, "", "allow a change that deletes history"}},
+      .run = unset_cluster_settings,
     },
     {
       .name = "resume",
@@ -215,7 +239,7 @@ command cluster_command() {
             "  number of reachable nodes have a replica.\n",
     .examples = "  tutti cluster status\n"
                 "  tutti cluster status -o json | jq .shards\n"
-                "  tutti cluster set --replicas 5 --dead-after 30m\n",
+                "  tutti cluster set run-retention=365d replicas=5\n",
     .subcommands = cluster_subcommands(),
     .default_subcommand = "status",
   };

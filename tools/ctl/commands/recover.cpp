@@ -1,5 +1,6 @@
 #include "actors/admin/backup/recovery.hpp"
 #include "tools/ctl/actions/backups.hpp"
+#include "tools/ctl/actions/cluster_settings.hpp"
 #include "tools/ctl/command.hpp"
 
 namespace tutti::ctl {
@@ -38,10 +39,11 @@ exit_code handle_recover(const invocation& call) {
             + counted(recovered->repaired_channels, "pair") + " of shards.\n";
   text += runs.empty() ? "No run was in progress.\n"
                        : "These runs may have lost something:\n" + render(shown, call.how);
-  print(call,
-        boost::json::object{
-          {"data", data}, {"repaired_channels", recovered->repaired_channels}, {"runs", runs}},
-        text + resume_instructions(data));
+  boost::json::object summary{{"data", data},
+                              {"repaired_channels", recovered->repaired_channels},
+                              {"runs", runs}};
+  text += describe_restored_settings(recovered->settings, summary);
+  print(call, summary, text + resume_instructions(data));
   return exit_code::ok;
 }
 

@@ -1,24 +1,14 @@
 #include "actors/admin/backup/catalog.hpp"
 #include "actors/admin/backup/data_directory.hpp"
+#include "actors/admin/backup/restored_settings.hpp"
 #include "actors/executors/blobs/owned_store.hpp"
-#include "runtime/engine/record/state.hpp"
-#include "runtime/engine/rows/rows.hpp"
 #include "tools/ctl/actions/backups.hpp"
+#include "tools/ctl/actions/cluster_settings.hpp"
 #include "tools/ctl/command.hpp"
 
 namespace tutti::ctl {
 
 namespace {
-
-bool store_has_secrets(const storage::read_view& store) {
-  const auto [from, to] = engine::rows::range_of_prefix(engine::rows::record_key("secrets", {}));
-  auto found = false;
-  const auto ok = store.scan(0, from, to, [&](std::string_view, std::string_view) {
-    found = true;
-    return false;
-  });
-  return ok && found;
-}
 
 /// Whether the blob store has the marker of the backup's cluster. It fails for that of another.
 result<bool> is_marked_for(backup::archive& blob_store, const backup::manifest& content) {
@@ -45,13 +35,15 @@ status restore_data_directory(const invocation& call) {
     = TUTTI_TRY(backup::restore_backup(*source, name, target.store(), *blob_store));
   if (!is_marked)
     TUTTI_TRY(backup::put_bytes(*blob_store, blobs::owner_marker, content.source + '\n'));
-  const auto needs_key = store_has_secrets(target.store());
+  const auto settings = TUTTI_TRY(backup::detach_settings(target.store(), data));
+  const auto needs_key = !settings.secret_key_ids.empty();
   TUTTI_TRY(target.finish(contents.content.marks.size(), contents.content.login_required));
   auto summary = backup_contents_json(contents);
   summary["data"] = data;
   summary["needs_secret_key"] = needs_key;
   auto text = "Restored backup " + contents.content.name + " (" + time_text(name.time) + ") into "
               + one_line(data) + ".\n" + missing_blobs_text(contents.missing_blob_count);
+  text += describe_restored_settings(settings, summary);
   if (needs_key)
     text += "The secrets are encrypted: copy secret.key there, or set secret-key-file.\n";
   print(call, summary, text + resume_instructions(data));

@@ -229,6 +229,8 @@ status key_upkeep::expire_key(key_record& record, time_ms time) {
   } else if (run || record.is_busy() || links.hold_count > 0 || links.paused_until != 0
              || !links.notify_from.empty()) {
     record.expiry_time = key_expiry_after(record, now);
+  } else if (const auto delay_ms = ctx_.options->retention_delay_ms(); delay_ms > 0) {
+    record.expiry_time = now + delay_ms;
   } else {
     const auto consumers = records_.page_of_prefix(keys_.row_of(key_row::consumer, record),
                                                    erased_consumers_per_key);

@@ -165,6 +165,10 @@ void run_retention::remind(std::int64_t instance, time_ms due) {
 
 status run_retention::on_timer() {
   invariant(own_.open_shards == 0, "a sweep waits for the purges of the last one");
+  if (const auto delay_ms = ctx_.options->retention_delay_ms(); delay_ms > 0) {
+    plan_sweep(std::max(ctx_.now, std::exchange(own_.due, 0)) + delay_ms);
+    return unit{};
+  }
   if (own_.grace && own_.grace->until <= ctx_.now)
     set_grace(std::nullopt);
   // The options may be others than when the timer was armed.

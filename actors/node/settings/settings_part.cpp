@@ -1,0 +1,284 @@
+#include "actors/node/settings/settings_part.hpp"
+
+#include "actors/node/cluster/cluster_part.hpp"
+#include "actors/node/node.hpp"
+#include "actors/node/security/credential_part.hpp"
+#include "actors/node/settings/settings_file.hpp"
+#include "actors/security/secrets/secret_store.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
+#include "runtime/base/log.hpp"
+#include "runtime/engine/membership/state.hpp"
+#include "runtime/engine/record/state.hpp"
+#include "runtime/model/stored.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <future>
+
+namespace tutti::actors {
+
+namespace {
+
+constexpr std::chrono::seconds settings_poll_interval{1};
+/// For a local replica that no longer gets the changes.
+constexpr std::chrono::seconds settings_refresh_interval{30};
+constexpr std::chrono::milliseconds settings_timeout{3000};
+constexpr std::int64_t unconfirmed_retention_delay_ms = 2000;
+constexpr std::int64_t upgrade_retention_delay_ms = 60'000;
+constexpr std::size_t settings_versions_max = 1000;
+constexpr int settings_conflicts_max = 20;
+
+std::filesystem::path settings_working_directory() {
+  std::error_code ignored;
+  return std::filesystem::current_path(ignored);
+}
+
+void set_settings_members(config::settings_state& state, const cluster::membership& members,
+                          std::uint64_t self) {
+  std::erase_if(state.members, [&](const config::member_report& member) {
+    return member.node != self && !members.nodes.contains(member.node);
+  });
+  for (const auto& member : members.nodes)
+    config::report_of(state, member.first);
+}
+
+} // namespace
+
+settings_part::settings_part(node& owner, const config::node_options& own, std::uint64_t id,
+                             const cluster_seat* seat)
+  : node_(owner),
+    id_(id),
+    is_member_(seat != nullptr),
+    directory_(settings_working_directory()),
+    flags_(config::flags_of(own, directory_)),
+    saved_(read_settings_file(own.data)) {
+  if (saved_)
+    state_ = *saved_;
+  else if (auto joined = model::decode<config::settings_state>(seat ? seat->settings : ""))
+    state_ = std::move(*joined);
+  add_own_flags(state_);
+  auto& report = config::report_of(state_, id_);
+  current_.replace(std::make_shared<config::node_options>(config::adopt_all(own, state_, report)));
+  report.in_effect = config::values_in_effect(current(), directory_);
+  retention_delay_ms_ = unconfirmed_retention_delay_ms;
+}
+
+void settings_part::start(std::function<void()> on_change) {
+  local_rows_ = std::make_unique<shard_rows>(node_.rows(), engine::shard_no{0});
+  on_change_ = std::move(on_change);
+  task_.start();
+}
+
+void settings_part::stop() {
+  task_.stop();
+}
+
+error settings_part::explain(error failure) const {
+  for (const auto& [name, value] : config::values_in_effect(current(), directory_))
+    if (!flags_.contains(name))
+      failure.details.push_back(
+        fmt::format("{0}={1} is a cluster setting; --{0} overrides it", name, value));
+  return failure;
+}
+
+settings_phase settings_part::await_phase(std::chrono::milliseconds timeout) {
+  if (phase_ == settings_phase::unconfirmed) {
+    task_.wake();
+    std::unique_lock guard{mutex_};
+    phase_changed_.wait_for(guard, timeout, [&] { return phase_ != settings_phase::unconfirmed; });
+  }
+  return phase_;
+}
+
+config::settings_state settings_part::state() const {
+  const std::scoped_lock guard{mutex_};
+  return state_;
+}
+
+result<std::string> settings_part::for_new_member() const {
+  // The response to a join is one small frame. The member reads longer values from shard 0.
+  constexpr std::size_t value_bytes_max = 1024;
+  if (!has_reported_)
+    return error{ec::unavailable, "the member has not stored its settings yet; try again"};
+  config::settings_state shared{.values = state().values};
+  shared.values.erase_if(
+    [](const auto& item) { return item.second.value.size() > value_bytes_max; });
+  return model::encode(shared);
+}
+
+std::vector<config::settings_problem> settings_part::problems() const {
+  auto known = state();
+  config::report_of(known, id_).key_ids = own_key_ids();
+  const auto key_ids = node_.credentials()->secrets().key_ids_in_use();
+  return config::find_problems(known, key_ids ? *key_ids : std::vector<std::string>{});
+}
+
+result<cluster::membership> settings_part::read_membership() const {
+  if (!is_member_)
+    return cluster::membership{};
+  auto loaded = TUTTI_TRY(engine::load_cluster(system_rows()));
+  return std::move(loaded.members);
+}
+
+status settings_part::refresh() {
+  return synchronize(nullptr);
+}
+
+status settings_part::change(const config::settings_change& request) {
+  auto ok = synchronize(&request);
+  // After a timeout, the change may have been stored.
+  task_.wake();
+  return ok;
+}
+
+background_task::time_point settings_part::step(background_task::time_point now) {
+  const auto found = local_fingerprint();
+  const auto has_replica = std::get<0>(found) != 0;
+  if (is_member_ && has_replica && found == seen_ && now < next_refresh_)
+    return now + settings_poll_interval;
+  // A single node has applied its log once it serves.
+  if ((!is_member_ && !node_.serving()) || !refresh()) {
+    using std::chrono::milliseconds;
+    backoff_ = std::clamp<milliseconds>(2 * backoff_, milliseconds{10}, settings_poll_interval);
+    next_refresh_ = {};
+    return background_task::clock::now() + backoff_;
+  }
+  seen_ = found;
+  backoff_ = {};
+  next_refresh_ = now + settings_refresh_interval;
+  return is_member_ ? now + settings_poll_interval : background_task::when_woken;
+}
+
+/// From the local replica, so that polling causes no traffic.
+settings_part::fingerprint settings_part::local_fingerprint() const {
+  const auto version = read_settings_version(*local_rows_);
+  const auto loaded = engine::load_cluster(*local_rows_);
+  return {version ? *version : 0, loaded ? loaded->members.nodes.size() : 0, own_key_ids()};
+}
+
+std::vector<std::string> settings_part::own_key_ids() const {
+  const auto ring = node_.credentials()->secrets().keys();
+  return ring ? ring->ids() : std::vector<std::string>{};
+}
+
+const engine::row_reader& settings_part::system_rows() const {
+  return is_member_ ? node_.cluster()->rows().rows(0) : *local_rows_;
+}
+
+void settings_part::add_own_flags(config::settings_state& state) const {
+  // The directory of a single node may be a copy.
+  if (!is_member_) {
+    set_settings_members(state, {}, id_);
+    config::remove_external_values(state);
+  }
+  config::report_flags(state, id_, flags_);
+}
+
+status settings_part::synchronize(const config::settings_change* request) {
+  const std::unique_lock guard{synchronization_, settings_timeout};
+  if (!guard)
+    return error{ec::unavailable, "the cluster settings cannot be read: shard 0 does not respond"};
+  auto ok = try_synchronize(request);
+  for (auto count = 0; !ok && ok.error().code == ec::conflict && count < settings_conflicts_max;
+       ++count)
+    ok = try_synchronize(request);
+  return ok;
+}
+
+status settings_part::try_synchronize(const config::settings_change* request) {
+  // A member reads on another thread, because the session of a request may accept stale rows.
+  const auto read = [this] {
+    const read_session session{is_member_ ? &node_.cluster()->rows() : nullptr};
+    auto stored = read_settings(system_rows());
+    auto members = stored ? read_membership() : stored.error();
+    return std::pair{std::move(stored), std::move(members)};
+  };
+  const auto [stored, members] = is_member_ ? std::async(std::launch::async, read).get() : read();
+  if (!members) {
+    retention_delay_ms_ = unconfirmed_retention_delay_ms;
+    return members.error();
+  }
+  if (!members->nodes.empty() && !members->nodes.contains(id_))
+    return error{ec::unavailable, "this node was removed from the cluster"};
+  auto next = stored->state;
+  if (stored->version == 0) {
+    // The values of `save_initial_settings`.
+    next.values = state().values;
+    next.values.erase_if([](const auto& item) { return item.second.is_from_flags(); });
+  }
+  set_settings_members(next, *members, id_);
+  add_own_flags(next);
+  if (request) {
+    next = TUTTI_TRY(config::apply_change(std::move(next), *request, wall_ms()));
+    TUTTI_TRY(store(*stored, next));
+    apply(next);
+    return unit{};
+  }
+  apply(next);
+  auto ok = store(*stored, next);
+  has_reported_ = has_reported_ || ok.has_value();
+  // A full disk must not keep out the requests that free space.
+  if (ok || ok.error().code != ec::conflict)
+    confirm();
+  return ok;
+}
+
+status settings_part::store(const stored_settings& before, const config::settings_state& after) {
+  auto writes = settings_writes(before, after);
+  if (writes.empty() || (!is_member_ && before.version == 0 && after.values.empty()))
+    return unit{};
+  const auto response
+    = node_.ask_and_wait(engine::records_entity(),
+                         engine::make_message(engine::change_records{std::move(writes)}),
+                         settings_timeout);
+  return response ? status{unit{}} : response.error();
+}
+
+/// Also completes this node's report.
+void settings_part::apply(config::settings_state& state) {
+  auto& report = config::report_of(state, id_);
+  auto next = config::adopt_live(current(), state, report);
+  const auto has_changed = config::values_in_effect(next, directory_)
+                           != config::values_in_effect(current(), directory_);
+  const auto is_stuck = has_changed && current_.version_count() >= settings_versions_max;
+  if (is_stuck) {
+    log::warning("settings-not-applied", {{"why", "too many changes; restart this node"}});
+  } else if (has_changed) {
+    current_.replace(std::make_shared<config::node_options>(std::move(next)));
+    on_change_();
+    log::info("settings-applied");
+  }
+  // A member of an earlier release may have a longer retention than the default.
+  const auto is_certain = state.is_complete || flags_.contains("run-retention");
+  retention_delay_ms_ = is_certain && !is_stuck ? 0 : upgrade_retention_delay_ms;
+  report.in_effect = config::values_in_effect(current(), directory_);
+  report.key_ids = own_key_ids();
+  save(state);
+  const std::scoped_lock guard{mutex_};
+  state_ = state;
+}
+
+void settings_part::save(const config::settings_state& state) {
+  if (saved_ == state)
+    return;
+  const auto ok = write_settings_file(current().data, state);
+  if (!ok && saved_)
+    log::warning("settings-not-saved", {{"why", ok.error().message}});
+  saved_ = ok ? std::optional{state} : std::nullopt;
+}
+
+void settings_part::confirm() {
+  const std::scoped_lock guard{mutex_};
+  if (phase_ != settings_phase::unconfirmed)
+    return;
+  // What the next start would use. Without the file, that start would change nothing.
+  const auto& report = config::report_of(state_, id_);
+  const auto restarted = config::adopt_all(current(), state_, report);
+  phase_ = saved_ && config::values_in_effect(restarted, directory_) != report.in_effect
+             ? settings_phase::needs_restart
+             : settings_phase::confirmed;
+  phase_changed_.notify_all();
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,95 @@
+#include "actors/node/settings/settings_records.hpp"
+
+#include "config/settings/rules.hpp"
+#include "runtime/engine/record/entity.hpp"
+#include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/rows/rows.hpp"
+
+#include <algorithm>
+
+namespace tutti::actors {
+
+namespace {
+
+constexpr auto settings_record_table = "settings";
+constexpr auto settings_values_key = "values";
+constexpr auto settings_member_prefix = "member/";
+
+result<std::optional<engine::record>> read_values_record(const engine::row_reader& rows) {
+  return engine::read_row<engine::record>(rows, engine::rows::record_key(settings_record_table,
+                                                                         settings_values_key));
+}
+
+std::map<std::string, std::string> settings_by_record_key(config::settings_state state) {
+  std::map<std::string, std::string> records;
+  for (const auto& member : std::exchange(state.members, {}))
+    if (member.has_reported)
+      records[settings_member_prefix + std::to_string(member.node)] = model::encode(member);
+  records[settings_values_key] = model::encode(state);
+  return records;
+}
+
+} // namespace
+
+result<stored_settings> read_settings(const engine::row_reader& rows) {
+  const auto head = TUTTI_TRY(read_values_record(rows));
+  if (!head)
+    return stored_settings{};
+  auto state = TUTTI_TRY(model::decode<config::settings_state>(head->value));
+  const auto range = engine::rows::range_of_prefix(
+    engine::rows::record_key(settings_record_table, settings_member_prefix));
+  std::vector<std::string> reports;
+  const auto collect = [&](std::string_view, const engine::record& record) {
+    reports.push_back(record.value);
+    return true;
+  };
+  TUTTI_TRY(engine::scan_rows<engine::record>(rows, range.first, range.second, collect));
+  for (const auto& bytes : reports) {
+    const auto member = TUTTI_TRY(model::decode<config::member_report>(bytes));
+    config::report_of(state, member.node) = member;
+  }
+  if (TUTTI_TRY(read_settings_version(rows)) != head->version)
+    return error{ec::conflict, "the cluster settings were changed concurrently; try again"};
+  return stored_settings{std::move(state), head->version};
+}
+
+result<std::int64_t> read_settings_version(const engine::row_reader& rows) {
+  const auto head = TUTTI_TRY(read_values_record(rows));
+  return head ? head->version : 0;
+}
+
+std::vector<engine::record_change> settings_writes(const stored_settings& before,
+                                                   const config::settings_state& after) {
+  auto old_records = settings_by_record_key(before.state);
+  const auto new_records = settings_by_record_key(after);
+  std::vector<engine::record_change> writes;
+  if (old_records == new_records)
+    return writes;
+  for (const auto& [key, value] : old_records)
+    if (!new_records.contains(key))
+      writes.push_back({settings_record_table, key});
+  for (const auto& [key, value] : new_records)
+    if (key == settings_values_key)
+      writes.push_back({settings_record_table, key, value, before.version});
+    else if (old_records[key] != value)
+      writes.push_back({settings_record_table, key, value});
+  return writes;
+}
+
+result<std::vector<storage::row_op>> settings_rows(const engine::row_reader& rows,
+                                                   const config::settings_state& after) {
+  const auto before = TUTTI_TRY(read_settings(rows));
+  auto memory = TUTTI_TRY(engine::load_records(engine::records_entity(), rows));
+  const auto request = engine::make_message(engine::change_records{settings_writes(before, after)});
+  const engine::engine_options options;
+  const engine::surroundings context{.make_uuid = {}, .options = &options, .rows = &rows};
+  const auto outcome = TUTTI_TRY(engine::decide(memory, *request, context));
+  std::vector<storage::row_op> changes;
+  changes.reserve(outcome.rows.size());
+  for (const auto& row : outcome.rows)
+    changes.push_back(row.value ? storage::put_row(row.key, *row.value)
+                                : storage::erase_row(row.key));
+  return changes;
+}
+
+} // namespace tutti::actors
