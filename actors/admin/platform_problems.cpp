@@ -5,6 +5,7 @@
 #include "actors/node/blobs/blob_part.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/node.hpp"
+#include "actors/node/settings/settings_part.hpp"
 
 #include <boost/json.hpp>
 
@@ -80,6 +81,8 @@ boost::json::array platform_problems::current() {
                 "tutti node");
   else if (node_.blob_store().is_unusable())
     add_unusable_store(found, node_.id());
+  for (const auto& problem : node_.settings().problems())
+    add_problem(found, "setting", problem.name, problem.message, problem.command);
   add_backup(found);
   add_executors(found);
   const std::scoped_lock guard{mutex_};

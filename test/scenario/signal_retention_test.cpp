@@ -70,6 +70,22 @@ TEST_CASE("a shorter retention holds from the next announcement on") {
   CHECK(w.rows_of('T') == 0);
 }
 
+TEST_CASE("no event expires while the node is unsure of the cluster's retention") {
+  world w;
+  w.options().signals_kept = 1;
+  w.options().signal_retention_ms = day * 1000;
+  w.push(one_noop(), {.triggers = R"([{"definitions": {"s": {}, "other": {}}}])"});
+  announce_some(w, 1, 5);
+  w.options().retention_delay_ms = [] { return day * 1000; };
+  w.pass(5 * day);
+  CHECK(w.rows_of('n') == 5);
+  CHECK(w.rows_of('c') == 5);
+  w.options().retention_delay_ms = [] { return 0; };
+  w.pass(2 * day);
+  CHECK(w.rows_of('n') == 1);
+  CHECK(w.rows_of('c') == 1);
+}
+
 TEST_CASE("a retention of zero keeps all") {
   world w;
   w.options().signals_kept = 1;

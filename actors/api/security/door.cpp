@@ -102,6 +102,8 @@ status check_access(const api_deps& deps, const request& asked, const route* way
 
 void end_audit(const access_deps::audit_end& end, response answer,
                const std::shared_ptr<permissions>& rights, const responder& to) {
+  if (!end)
+    return to(std::move(answer));
   const auto noted = rights ? rights->noted(answer.status == 403) : "";
   end(std::move(answer), noted, to);
 }

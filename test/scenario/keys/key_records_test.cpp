@@ -137,6 +137,24 @@ TEST_CASE("a record outlives its run, and expires after its own retention") {
   CHECK(w.key_rows() == 0);
 }
 
+TEST_CASE("no run or record expires while the node is unsure of the cluster's retention") {
+  for (const std::int64_t delay_from_s : {0, 7200}) {
+    keyed_world w;
+    w.options().partition_retention_ms = 10 * keyed_day_s * 1000;
+    push_daily(w, keyed_past_job + "retention: {max_age: 1h, min_runs: 0}");
+    w.done("a", w.start_day(1));
+    w.pass(delay_from_s);
+    w.options().retention_delay_ms = [] { return keyed_day_s * 1000; };
+    w.pass(12 * keyed_day_s);
+    CHECK((w.run(1) == "SUCCEEDED") == (delay_from_s == 0));
+    CHECK(w.planned(1, 1) == "done");
+    w.options().retention_delay_ms = [] { return 0; };
+    w.pass(12 * keyed_day_s);
+    CHECK(w.run(1) != "SUCCEEDED");
+    CHECK(w.key_rows() == 0);
+  }
+}
+
 TEST_CASE("records are deleted with their workflow") {
   keyed_world w;
   w.push_consumer("wf", {"raw"});
