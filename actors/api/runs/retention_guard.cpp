@@ -17,7 +17,8 @@ retention_plan_for(const api_deps& deps, const std::string& workflow_id,
     return engine::retention_plan{};
   return engine::views::preview_retention_change(
     deps.rows, workflow_id, *properties->retention,
-    {.now = deps.now(), .grace_ms = deps.engine_options->retention_grace_ms});
+    {.now = deps.now(),
+     .grace_ms = deps.engine_options ? deps.engine_options->retention_grace_ms : 0});
 }
 
 } // namespace
