@@ -67,6 +67,14 @@ tests:
         exp_samples: [{labels: '{alertname="TuttiJobsWaitLong", job="tutti-bad", queue="processes"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'tutti_stalled_oldest_age_seconds{job="tutti-bad", instance="a", reason="pod_pending"}', values: '0x40 900+60x30'}
+      - {series: 'tutti_stalled_oldest_age_seconds{job="tutti-good", instance="a", reason="pod_pending"}', values: '0x58 60 120 0x10'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiStepStalled", job="tutti-bad", reason="pod_pending"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'tutti_worker_jobs_waiting{job="tutti-bad", instance="a", step_type="enrich"}', values: '3x70'}
       - {series: 'tutti_workers{job="tutti-bad", instance="a", step_type="enrich"}', values: '0x70'}
       - {series: 'tutti_workers{job="tutti-bad", instance="b", step_type="enrich"}', values: '0x70'}

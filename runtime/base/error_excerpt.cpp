@@ -111,7 +111,7 @@ struct stream_excerpt {
   std::string last_statement{};
 };
 
-/// The strongest line of the last group of errors. Among adjacent equals, the first caused the
+/// The strongest line of the last group of errors. Among equals, the first caused the
 /// others, except that a chain of exceptions ends with the one that counts. `lines.size()` if none.
 std::size_t find_main_error(const std::vector<output_line>& lines) {
   auto best = lines.size();
@@ -120,7 +120,8 @@ std::size_t find_main_error(const std::vector<output_line>& lines) {
   auto lines_left = lines_after_error_max;
   for (auto at = lines.size(); at-- > 0 && lines_left >= 0 && best_kind != line_kind::exception;) {
     const auto kind = lines[at].kind;
-    if (kind > best_kind || (kind == best_kind && (is_adjacent || best == lines.size()))) {
+    // A log with levels may have an earlier error that has nothing to do with the last one.
+    if (kind > best_kind || (kind == best_kind && (is_adjacent || kind != line_kind::error))) {
       is_adjacent = true;
       best = at;
       best_kind = kind;

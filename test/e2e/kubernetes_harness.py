@@ -18,6 +18,7 @@ RBAC = "/apis/rbac.authorization.k8s.io/v1"
 # The role of the manual.
 RULES = [{"apiGroups": [""], "resources": ["pods"], "verbs": ["create", "get", "list", "watch", "patch", "delete"]},
          {"apiGroups": [""], "resources": ["pods/log"], "verbs": ["get"]},
+         {"apiGroups": [""], "resources": ["events"], "verbs": ["list"]},
          {"apiGroups": [""], "resources": ["secrets"], "verbs": ["create", "get", "patch", "delete"]}]
 
 

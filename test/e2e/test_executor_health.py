@@ -43,6 +43,20 @@ def test_the_member_names_the_server_of_a_step_unless_the_executor_has_step_rela
     assert server == relay != member.url
 
 
+def test_an_executor_is_ready_only_while_it_runs_and_is_connected(member: Node, tmp_path: pathlib.Path) -> None:
+    def is_ready() -> bool:
+        data = next((tmp_path / "executor").rglob("executor-id")).parent
+        return subprocess.run([BIN / "tuttid", "--check-ready", "--data", data], capture_output=True, check=False).returncode == 0
+
+    with running_executor(tmp_path / "executor", [member]):
+        eventually(is_ready)
+    assert not is_ready()
+    with running_executor(tmp_path / "executor", [member]):
+        eventually(is_ready)
+        member.stop()
+        eventually(lambda: not is_ready())
+
+
 def test_a_sandboxed_step_needs_its_token_at_the_relay(secured_member: Node, tmp_path: pathlib.Path) -> None:
     code = archive({"steps.py": """
 import os, tutti

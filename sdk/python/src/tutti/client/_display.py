@@ -25,7 +25,7 @@ def _details(step: Progress) -> str:
     loop = step.get("foreach") or {}
     counts = ", ".join(f"{count} {status.lower().replace('_', ' ')}" for status, count in loop.get("counts", {}).items())
     attempt = f"attempt {step['attempt']}" if step.get("attempt", 1) > 1 else ""
-    return "; ".join(filter(None, [counts and f"{counts} of {loop['total']}", attempt, step.get("message")]))
+    return "; ".join(filter(None, [counts and f"{counts} of {loop['total']}", attempt, step.get("fields", {}).get("excerpt"), step.get("message")]))
 
 
 def warning_lines(progress: Progress) -> list[str]:

@@ -131,6 +131,8 @@ class RunOperations:
         failures |= {name: reasons[name] for name in failures if name in reasons and kinds[name] in ("foreach", "while", "subworkflow")}
         cause = "" if failures or None not in reasons else f": {reasons[None]}"
         lines = [f"{self} is {status}{cause}", *(f"step {name}: {message}" for name, message in failures.items())]
+        lines += [f"log of step {step['step_id']}: {excerpt}" for step in steps
+                  if step["step_id"] in failures and (excerpt := step.get("fields", {}).get("excerpt"))]
         for name in [name for name in failures if kinds[name] == "Python"][:1]:
             with contextlib.suppress(NotFound):
                 log = yield from self.logs(name, "stderr", "latest")
