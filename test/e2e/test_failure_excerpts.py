@@ -18,7 +18,7 @@ def failing_job(error: str) -> dict[str, object]:
 def test_the_masked_excerpt_is_shown_beside_the_old_message(start_node: Callable[..., Node]) -> None:
     node = start_node("--shards", 1, "--http-step-hosts", "127.0.0.1")
     set_secret(node, "password", "correct-horse")
-    expired = failing_job("the password $PW has expired")
+    expired = failing_job("the password $$PW has expired")
     jobs = {"plain": expired, "loop": {"foreach": {"id": "each", "loop_params": {"i": [1]}, "jobs": [expired]}}, "other": failing_job("no rows")}
     messages = []
 
@@ -40,4 +40,4 @@ def test_the_masked_excerpt_is_shown_beside_the_old_message(start_node: Callable
     for name in ("plain", "loop"):
         for command in (["why", f"{name}/1"], ["errors", f"{name}/1"], ["runs", name], ["attention", "--match", name]):
             assert EXCERPT in " ".join(node.tutti(*command).split()), command
-    assert not files_with(node.folder, "correct-horse")
+    assert not files_with(node, "correct-horse")

@@ -183,6 +183,19 @@ def test_a_missing_config_map_is_named(pod_node, space):
     eventually(lambda: "absent-settings" in str(run.why()["message"]))
 
 
+def test_a_role_without_events_loses_only_the_cause(pod_node, space):
+    path = f"/apis/rbac.authorization.k8s.io/v1/namespaces/{space.name}/roles/tutti"
+    role = space.api.ok("GET", path)
+    space.api.ok("PUT", path, role | {"rules": [rule for rule in role["rules"] if rule["resources"] != ["events"]]})
+    spec = {"volumes": [{"name": "settings", "configMap": {"name": "late"}}],
+            "containers": [{"volumeMounts": [{"name": "settings", "mountPath": "/settings"}]}]}
+    run = Run(node := pod_node(), pod_job("true", pod={"pod": {"spec": spec}}))
+    eventually(lambda: "pod-events-forbidden" in node.log.read_text())
+    assert run.why()["message"].endswith("is starting")
+    space.api.ok("POST", f"{space.path}/configmaps", {"metadata": {"name": "late"}})
+    run.succeeded()
+
+
 def test_a_push_rejects_memory_in_millibytes(pod_node):
     response = push(pod_node(), "tiny", [pod_job("true", pod={"memory": "512m", "executor": True})])
     assert (response.status, b"512Mi" in response.body) == (400, True)
