@@ -8,6 +8,7 @@
 #include "runtime/dsl/json_members.hpp"
 #include "runtime/dsl/keys.hpp"
 #include "runtime/dsl/near_keys.hpp"
+#include "runtime/dsl/pipelines/flow_control_keys.hpp"
 #include "runtime/dsl/pipelines/start_conditions.hpp"
 #include "runtime/dsl/pod_keys.hpp"
 #include "runtime/dsl/secrets.hpp"
@@ -571,6 +572,8 @@ job read_job(model::step_kind kind, const entry& item, const path& where, readin
   const auto gathered = kind == step_kind::step
                           ? gather_secrets(item, type_of_job(item.value, in), where, in.out)
                           : std::nullopt;
+  if (const auto* tags = item.value.find("tags"))
+    warn_about_tag_references(tags->value, path{where, "tags"}, in.out);
   ++in.job_depth;
   auto made = job_reader{kind, gathered ? *gathered : item, where, in}.read();
   --in.job_depth;

@@ -5,6 +5,7 @@
 #include "runtime/dsl/hooks.hpp"
 #include "runtime/dsl/pipelines/cache_key.hpp"
 #include "runtime/dsl/pipelines/defaults.hpp"
+#include "runtime/dsl/pipelines/flow_control_keys.hpp"
 #include "runtime/dsl/pipelines/start_conditions.hpp"
 #include "runtime/dsl/secrets.hpp"
 #include "runtime/dsl/signals/start_on_key.hpp"
@@ -291,6 +292,15 @@ constexpr shaped_key all_shaped_keys[] = {
    .example = "true",
    .schema = "{type: boolean}",
    .is_strict_only = true},
+  {.name = "quiet_period",
+   .fits = is_quiet_period,
+   .read = read_quiet_period,
+   .help = "How long start_on waits for further events of a key before it starts one run for all",
+   .example = "5m",
+   .schema = "{anyOf: [{$ref: '#/definitions/time'}, {type: object, required: [duration], "
+             "additionalProperties: false, properties: {duration: {$ref: '#/definitions/time'}, "
+             "max_wait: {$ref: '#/definitions/time'}}}]}",
+   .is_strict_only = true},
   {.name = "renamed_from",
    .fits = is_one_or_many_ids,
    .read = read_earlier_ids,
@@ -427,6 +437,16 @@ constexpr shaped_key all_shaped_keys[] = {
              "ignore: {type: array, items: {type: string}}, "
              "version: {type: [string, number]}, inputs: {type: array, items: {type: string}}, "
              "code: {type: object}}}]}",
+   .is_strict_only = true},
+  {.name = "limits",
+   .scope = key_scope::any_job,
+   .fits = is_limits_setting,
+   .read = read_limits_setting,
+   .help = "How many jobs with this limit run at a time or start per minute, for each value of key",
+   .example = "{name: crm, concurrency: 2}",
+   .schema = "{anyOf: [&limit {type: object, required: [name], additionalProperties: false, "
+             "properties: {name: {type: string}, key: {type: string}, concurrency: {type: "
+             "integer}, per_minute: {type: integer}}}, {type: array, items: *limit}]}",
    .is_strict_only = true},
   {.name = "generated",
    .scope = key_scope::any_job,

@@ -5,6 +5,7 @@
 #include "runtime/model/alerting.hpp"
 #include "runtime/model/cache_policy.hpp"
 #include "runtime/model/environments/values.hpp"
+#include "runtime/model/flow_control.hpp"
 #include "runtime/model/kept_form.hpp"
 #include "runtime/model/param.hpp"
 #include "runtime/model/retention.hpp"
@@ -251,6 +252,7 @@ struct step {
   std::optional<bool> strict_template{};
   /// An output that cannot be stored or read is an error, not a warning. Protocol 6.
   std::optional<bool> strict_outputs{};
+  std::optional<std::vector<step_limit>> limits{};
 
   bool operator==(const step&) const = default;
 
@@ -277,6 +279,7 @@ struct step {
       field(850, "generated", &self::generated), field(940, "job_template", &self::job_template),
       field(941, "strict_template", &self::strict_template),
       field(1035, "strict_outputs", &self::strict_outputs),
+      field(1110, "limits", &self::limits),
       field(22, "signal_dependencies", &self::signal_dependencies),
       field(23, "signal_outputs", &self::signal_outputs), field(15, "params", &self::params),
       field(21, "steps", &self::steps));
@@ -317,6 +320,7 @@ struct workflow {
   std::optional<std::vector<std::string>> renamed_from{};
   std::optional<std::string> renamed_to{};
   std::optional<business_calendar> calendar{}; ///< Protocol 6
+  std::optional<model::quiet_period> quiet_period{};
 
   bool operator==(const workflow&) const = default;
 
@@ -330,6 +334,7 @@ struct workflow {
       field(8, "criticality", &self::criticality), field(370, "trial", &self::trial),
       field(770, "relaxed_step_ids", &self::relaxed_step_ids),
       field(870, "fail_on_warning", &self::fail_on_warning),
+      field(1110, "quiet_period", &self::quiet_period),
       field(920, "renamed_from", &self::renamed_from), field(921, "renamed_to", &self::renamed_to),
       field(760, "result_from", &self::result_from), field(985, "calendar", &self::calendar),
       field(950, "environment", &self::environment, emit::stored_only),

@@ -232,6 +232,7 @@ void check_steps(findings& out, const std::string& path, const std::vector<step>
     check_description(out, here + ".description", x.description);
     out.add(here + ".type", type_flaw(x));
     out.add(here + ".cache", cache_violation(x));
+    out.add(here + ".limits", limits_violation(x));
     if (x.retry_policy)
       out.add(here + ".retryPolicy", retry_flaw(*x.retry_policy, out.bounds()));
     check_tags(out, here + ".tags", x.tags);
@@ -271,6 +272,8 @@ void check_workflow(findings& out, const workflow& x) {
     out.add("workflow.name", display_name_flaw(*x.name));
   check_description(out, "workflow.description", x.description);
   check_tags(out, "workflow.tags", x.tags);
+  out.add("workflow.steps", limits_conflict(x));
+  out.add("workflow.quietPeriod", quiet_period_violation(x));
   if (x.timeout)
     out.add("workflow.timeout", timeout_flaw(*x.timeout, out.bounds()));
   if (x.signal_triggers)

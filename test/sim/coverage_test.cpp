@@ -115,6 +115,8 @@ constexpr const char* required_cases[] = {
   "trials: children",
   "trials: restarts",
   "trials: expiries",
+  "limits: steps from before a limit",
+  "limits: full rates",
   "overtaking: light steps behind a step",
   "overtaking: light steps behind a loop",
   "calendars: added holidays",

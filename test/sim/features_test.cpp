@@ -43,6 +43,7 @@ const std::map<std::string_view, std::string_view> expected_violations{
   {"lost-call-state", "has the wrong state"},
   {"lost-claims", "a key was computed twice"},
   {"leaky-trials", "a trial has changed production"},
+  {"uncopied-limits", "has exceeded the limit"},
   {"wrong-overtaking", "is blocked by a heavy one"},
   {"swapped-pages", "its own item"},
   {"forgotten-skips", "after a skip"},

@@ -3,6 +3,7 @@
 #include "runtime/engine/graph/carried_leaves.hpp"
 #include "runtime/engine/permit/rows.hpp"
 #include "runtime/engine/permit/state.hpp"
+#include "runtime/engine/rows/tables.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <algorithm>
@@ -100,12 +101,13 @@ void tagged::look(shard_no shards, std::vector<std::string>& violations) const {
     // Others began before it was set.
     if (x.refused >= refusals_max)
       continue;
-    auto row = server_.rows().get(engine::shard_of(engine::permits_entity(), shards),
-                                  engine::rows::tag_use(tag));
-    auto use = row && *row ? model::decode<engine::tag_use>(**row) : error{};
-    if (use && use->used > std::max(x.now, x.asked))
-      violations.push_back(std::to_string(use->used) + " steps have the tag " + tag
-                           + ", its limit is " + std::to_string(std::max(x.now, x.asked)));
+    for (const auto& owner : {engine::permits_entity(), engine::tag_owner(tag, shards)}) {
+      auto row = server_.rows().get(engine::shard_of(owner, shards), engine::rows::tag_use(tag));
+      auto use = row && *row ? model::decode<engine::tag_use>(**row) : error{};
+      if (use && use->used > std::max(x.now, x.asked))
+        violations.push_back(std::to_string(use->used) + " steps have the tag " + tag
+                             + ", its limit is " + std::to_string(std::max(x.now, x.asked)));
+    }
   }
 }
 
@@ -115,22 +117,28 @@ namespace rows = engine::rows;
 
 class permit_checker {
 public:
-  permit_checker(const storage::read_view& view, shard_no shards, std::vector<std::string>& out)
+  permit_checker(const storage::read_view& view, shard_no shard, std::vector<std::string>& out)
     : view_(view),
-      shard_(engine::shard_of(engine::permits_entity(), shards)),
+      shard_(shard),
       out_(out) {
     each<engine::tag_use>('u', [&](auto key, auto& x) { tags_.emplace(rows::first_text(key), x); });
     auto row = view_.get(shard_, rows::permits());
     if (auto state = row && *row ? model::decode<engine::permits_state>(**row) : error{}) {
       open_ = state->open;
       wakes_ = state->wakes;
+      is_handing_over_ = state->stage == engine::hand_over_stage::converting
+                         || state->stage == engine::hand_over_stage::clearing;
     }
   }
 
   void always() {
+    if (is_handing_over_)
+      return;
     std::size_t places = 0;
     std::map<std::string, std::int64_t> extra_permits;
     each<engine::tag_request>('a', [&](auto, auto& x) {
+      if (x.is_parked)
+        return;
       places += x.held ? x.tags.size() : 1;
       check_request(x);
       for (const auto& [tag, weight] : x.weights)
@@ -154,6 +162,14 @@ public:
       say("a step of " + std::string{rows::first_text(key)} + " is over and "
           + (x.held ? "has a tag" : "waits for a tag"));
     });
+    for (const auto table : {rows::table_named("permit_claims"), rows::table_named("parked_requests"),
+                             rows::table_named("uncounted_holders")}) {
+      const auto [from, to] = rows::table(table);
+      std::ignore = view_.scan(shard_, from, to, [&](auto, auto) {
+        say("a row of table " + std::string{table.bytes()} + " is left at rest");
+        return false;
+      });
+    }
     if (!open_.empty())
       say("the line of tag " + open_.front() + " was not looked at to its end");
   }
@@ -219,16 +235,19 @@ private:
   std::map<std::string, engine::tag_use> tags_;
   std::vector<std::string> open_;
   std::vector<engine::tag_wake> wakes_;
+  bool is_handing_over_ = false;
 };
 
 } // namespace
 
 void check_permits(const storage::read_view& view, shard_no shards, bool at_rest,
                    std::vector<std::string>& out) {
-  permit_checker checker{view, shards, out};
-  checker.always();
-  if (at_rest)
-    checker.at_rest();
+  for (shard_no shard = 0; shard < shards; ++shard) {
+    permit_checker checker{view, shard, out};
+    checker.always();
+    if (at_rest)
+      checker.at_rest();
+  }
 }
 
 } // namespace tutti::sim

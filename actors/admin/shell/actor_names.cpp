@@ -54,6 +54,9 @@ name_form form_of(entity_kind kind) {
 }
 
 std::optional<engine::entity_id> parse_parts(const name_form& form, std::string_view rest) {
+  if (form.kind == entity_kind::permits)
+    if (const auto shard = config::read_integer(rest, {0, 65'535}))
+      return engine::entity_id{form.kind, "permits", *shard + 1, 0, {}};
   if (form.parts.empty() != rest.empty())
     return std::nullopt;
   std::string_view parts[] = {"", "0", "0", ""};
@@ -88,6 +91,8 @@ std::vector<std::string> actor_types() {
 }
 
 std::string actor_name(const engine::entity_id& id) {
+  if (id.kind == entity_kind::permits && id.instance_id != 0)
+    return "permits:" + std::to_string(id.instance_id - 1);
   const auto form = form_of(id.kind);
   const auto slashes = form.slashes();
   std::string out{form.type};

@@ -45,6 +45,9 @@ enum class origin : std::uint8_t {
   request,
 };
 
+/// What a delivery behind a barrier waits for. See keeper_barrier.cpp.
+enum class barrier_stage : std::uint8_t { none, earlier_rows, open_decisions, their_rows };
+
 struct tracked {
   envelope letter;
   origin from = origin::letter;
@@ -53,10 +56,13 @@ struct tracked {
   bool in_rows = false;
   bool admitted = false;   ///< it is due work that its entity has not answered yet
   bool paused = false;     ///< waits for `retry_due`
+  bool is_awaited = false; ///< by a barrier, until its entity responds
+  barrier_stage barrier = barrier_stage::none;
   int tries = 0;           ///< in a row at which its entity asked for it again
   int failures = 0;        ///< of any kind
   int times_set_aside = 0; ///< failures after which its entity went on without it
   engine::time_ms delivered = 0;
+  std::uint64_t barrier_number = 0; ///< the last delivery that its barrier waits for
 };
 
 struct slot {
@@ -179,6 +185,7 @@ private:
   void on_request(wire::request& x);
   void deliver(envelope&& letter, origin from, std::uint64_t client, std::string timer_key);
   void hand(std::uint64_t number, tracked& what);
+  bool passes_barrier(std::uint64_t number, tracked& what);
   slot& slot_of(const entity_id& id);
   bool may_leave(const slot& who) const;
   void drop_slot(std::uint64_t number);

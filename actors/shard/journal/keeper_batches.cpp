@@ -55,6 +55,7 @@ void shard_keeper::on_commit(wire::commit& x) {
   if (t == underway_.end())
     return;
   ++who.handled;
+  t->second.is_awaited = false;
   if (recorder_.wants(x))
     recorder_.record(t->second.letter, x, t->second.delivered, deps_.entity.now());
   if (t->second.from == origin::letter) {

@@ -156,6 +156,9 @@ void shard_keeper::deliver(envelope&& letter, origin from, std::uint64_t client,
 }
 
 void shard_keeper::hand(std::uint64_t number, tracked& what) {
+  if (const auto* count = what.letter.what->get_if<engine::count_holders>();
+      count && count->next_key.empty() && !passes_barrier(number, what))
+    return;
   auto& to = slot_of(what.letter.to);
   ++to.unhandled;
   if (what.delivered == 0)

@@ -3,6 +3,7 @@
 #include "runtime/base/command_words.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/dsl/keys.hpp"
+#include "runtime/dsl/pipelines/flow_control_keys.hpp"
 #include "runtime/dsl/pipelines/start_conditions.hpp"
 #include "runtime/dsl/pod_keys.hpp"
 #include "runtime/dsl/scalar.hpp"
@@ -63,6 +64,7 @@ public:
     check_params();
     check_conditions();
     check_programs();
+    check_limit_keys();
     if (owner_.kind == model::step_kind::foreach)
       check_loop();
     if (owner_.kind == model::step_kind::step) {
@@ -130,6 +132,18 @@ private:
         reject(*program, "no value is pasted into the options of an interpreter; read the "
                          "parameter in the script");
     }
+  }
+
+  void check_limit_keys() const {
+    const auto* limits = map_.find("limits");
+    if (limits == nullptr)
+      return;
+    for (const auto& limit : one_or_many(limits->value))
+      if (const auto* key = limit.find("key");
+          key && !is_known_param(limit_key_param(key->value.text), owner_))
+        in_.out.hint(key->value.at, path{owner_.where, "limits"},
+                     "no parameter is named " + quoted(key->value.text)
+                       + ", so the job fails unless the start of the run sets it");
   }
 
   void check_loop() const {

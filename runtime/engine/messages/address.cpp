@@ -55,6 +55,13 @@ entity_id permits_entity() {
   return {entity_kind::permits, "permits", 0, 0, {}};
 }
 
+entity_id permits_entity(shard_no shard, shard_no shards) {
+  auto id = permits_entity();
+  if (shard_of(id, shards) != shard)
+    id.instance_id = shard + 1;
+  return id;
+}
+
 entity_id output_data_entity(std::string job_type, std::string job_id) {
   return {entity_kind::output_data, std::move(job_type), 0, 0, std::move(job_id)};
 }
@@ -91,7 +98,8 @@ std::string to_string(const entity_id& id) {
     return "deployments of project " + text
            + (id.instance_id == 0 ? "" : " in shard " + std::to_string(id.instance_id - 1));
   if (id.kind == entity_kind::permits)
-    return "tag permits";
+    return id.instance_id == 0 ? "tag permits"
+                               : "tag permits of shard " + std::to_string(id.instance_id - 1);
   if (id.kind == entity_kind::output_data)
     return "output data of " + text + "[" + id.step_id + "]";
   if (id.kind == entity_kind::job_template)
@@ -137,10 +145,15 @@ std::uint64_t mix(std::uint64_t x) {
 
 } // namespace
 
+entity_id tag_owner(std::string_view tag, shard_no shards) {
+  return permits_entity(static_cast<shard_no>(mix(stable_hash(tag)) % shards), shards);
+}
+
 shard_no shard_of(const entity_id& id, shard_no shards) {
   if (id.kind == entity_kind::cluster || id.kind == entity_kind::records)
     return 0;
-  if ((id.kind == entity_kind::job_template || id.kind == entity_kind::deployments)
+  if ((id.kind == entity_kind::job_template || id.kind == entity_kind::deployments
+       || id.kind == entity_kind::permits)
       && id.instance_id != 0)
     return static_cast<shard_no>((id.instance_id - 1) % shards);
   if (id.kind == entity_kind::purge || id.kind == entity_kind::census

@@ -32,7 +32,7 @@ enum class entity_kind : std::uint8_t {
   signal = 21,
   /// The signal triggers of a workflow, in its shard.
   triggers = 22,
-  /// Who has which tags; the only one of its kind.
+  /// The tags and claims of the shard `instance_id - 1`; with 0, also the registry of limits.
   permits = 30,
   /// What a job outside the nodes uploaded; `workflow_id` is its type, `step_id` its id.
   output_data = 31,
@@ -95,7 +95,11 @@ entity_id schedule_entity(std::string workflow_id);
 entity_id census_entity(shard_no shard);
 /// The purge that erases expired runs. It works beside the purge of a deletion.
 entity_id run_purge_entity(std::string workflow_id, shard_no shard);
+/// Stores the limits that clients set. It is also the permit entity of its shard.
 entity_id permits_entity();
+entity_id permits_entity(shard_no shard, shard_no shards);
+/// The permit entity that has the queue of a tag. Part of the format.
+entity_id tag_owner(std::string_view tag, shard_no shards);
 entity_id output_data_entity(std::string job_type, std::string job_id);
 
 /// @pre `shard` is below the number of shards

@@ -23,6 +23,7 @@
 #include "runtime/engine/messages/metrics.hpp"
 #include "runtime/engine/messages/past_step.hpp"
 #include "runtime/engine/messages/permit.hpp"
+#include "runtime/engine/messages/permit_shards.hpp"
 #include "runtime/engine/messages/record.hpp"
 #include "runtime/engine/messages/remote.hpp"
 #include "runtime/engine/messages/retention.hpp"
@@ -103,7 +104,9 @@ using all_messages = message_list<
   release_cache_key, clear_cache, submit_calls, call_finished, look_up_approvals,
   approvals_looked_up, check_call_turn, extend_bulk_action, feed_backfill, record_uses,
   publish_deployment, update_queued_runs, move_run, set_alias, record_checks, withdraw_partition,
-  list_bytes_read>;
+  list_bytes_read,
+  take_permits, permits_decided, settle_permits, mark_blocked, apply_tag_limit, tag_limit_applied,
+  copy_limited_tags, count_holders, holders_counted, hand_over_permits>;
 
 template <class T>
 inline constexpr std::size_t message_index = all_messages::index_of<T>();

@@ -56,12 +56,14 @@ struct ask_permits {
   /// The loops and subworkflow steps that wait for this one, from the outermost on.
   std::vector<attempt_name> above;
   job_share share{};
+  bool is_parent = false; ///< it will wait for steps below it. Protocol 6
 
   template <class self = ask_permits>
   static constexpr auto fields() {
     return field_list(model::field(1, "who", &self::who), model::field(2, "tags", &self::tags),
                       model::field(3, "above", &self::above),
-                      model::field(400, "share", &self::share));
+                      model::field(400, "share", &self::share),
+                      model::field(1110, "is_parent", &self::is_parent));
   }
 };
 
@@ -70,10 +72,15 @@ struct permits_given {
   static constexpr message_traits traits{.name = "permits_given", .protocol = 2};
 
   std::int64_t attempt = 0;
+  std::optional<entity_id> from{}; ///< absent: `permits_entity()`. Protocol 6
+  /// The attempt has not asked, but now counts toward a new limit. Protocol 6.
+  bool is_unrequested = false;
 
   template <class self = permits_given>
   static constexpr auto fields() {
-    return field_list(model::field(1, "attempt", &self::attempt));
+    return field_list(model::field(1, "attempt", &self::attempt),
+                      model::field(1110, "from", &self::from),
+                      model::field(1111, "is_unrequested", &self::is_unrequested));
   }
 };
 

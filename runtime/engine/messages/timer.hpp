@@ -34,6 +34,8 @@ enum class timer_kind : std::uint8_t {
   deadline = 240,
   /// Permits that were held or reserved for a step become available to others.
   permit_hold = 250,
+  /// Starts stop counting toward a rate limit.
+  permit_rate = 251,
   /// A workflow has a key that may start, expire or be migrated.
   keys = 165,
   /// A workflow erases the cached results that have expired.

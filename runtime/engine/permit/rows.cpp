@@ -7,6 +7,16 @@ namespace tutti::engine::rows {
 
 namespace {
 
+std::string attempt_key(table_id table, const attempt_name& who) {
+  return key_builder{table}
+    .text(who.step.workflow_id)
+    .number(who.step.instance_id)
+    .number(who.step.run_id)
+    .text(who.step.step_id)
+    .number(who.attempt)
+    .key;
+}
+
 /// Holders come first.
 std::string places_prefix(std::string_view tag, bool holds) {
   auto key = key_builder{'l'}.text(tag).key;
@@ -41,13 +51,45 @@ std::string tag_use(std::string_view tag) {
 }
 
 std::string tag_request(const attempt_name& who) {
-  return key_builder{'a'}
-    .text(who.step.workflow_id)
-    .number(who.step.instance_id)
-    .number(who.step.run_id)
-    .text(who.step.step_id)
-    .number(who.attempt)
-    .key;
+  return attempt_key('a', who);
+}
+
+std::string permit_claim(const attempt_name& who) {
+  return attempt_key(table_named("permit_claims"), who);
+}
+
+attempt_name requester(std::string_view key) {
+  const auto numbers = key.find('\0') + 1;
+  const auto number = [&](std::size_t at) { return static_cast<std::int64_t>(read_number(key, at)); };
+  const auto step = key.substr(numbers + 16);
+  return {step_entity(std::string{first_text(key)}, number(numbers), number(numbers + 8),
+                      std::string{step.substr(0, step.find('\0'))}),
+          place_number(key)};
+}
+
+std::string limited_tag(std::string_view tag) {
+  return key_builder{table_named("limited_tags")}.text(tag).key;
+}
+
+std::string permits_are_local() {
+  return key_builder{table_named("limited_tags")}.key;
+}
+
+std::string uncounted_holder(std::string_view tag, const attempt_name& who, bool has_claim) {
+  key_builder key{table_named("uncounted_holders")};
+  return key.text(tag).text(has_claim ? "c" : "s").entity(who.step).number(who.attempt).key;
+}
+
+std::pair<std::string, std::string> uncounted_holders(std::string_view tag) {
+  return range_of_prefix(key_builder{table_named("uncounted_holders")}.text(tag).key);
+}
+
+std::string parked_request(std::uint64_t group, std::int64_t number) {
+  return key_builder{table_named("parked_requests")}.number(group).number(number).key;
+}
+
+std::string rate_timer(std::int64_t generation) {
+  return key_builder{table_named("rate_timers")}.number(generation).key;
 }
 
 std::string tag_place(std::string_view tag, bool holds, std::int64_t number) {

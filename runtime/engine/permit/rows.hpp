@@ -32,6 +32,26 @@ std::string tag_class_place(std::string_view tag, const job_share& share, std::i
 std::pair<std::string, std::string> tag_class_places(std::string_view tag, std::int64_t priority,
                                                      std::string_view owner);
 
+std::string permit_claim(const attempt_name& who); ///< #la: permit_claim
+
+/// The attempt in a key of a.
+attempt_name requester(std::string_view key);
+
+/// #lb: empty. Each shard has a row for each tag whose limit a client has set.
+std::string limited_tag(std::string_view tag);
+
+/// #lb: empty. Exists once those rows are complete, and all owners have their holders.
+std::string permits_are_local();
+
+/// #lc: uncounted_holder. A step and its claim never write the same row.
+std::string uncounted_holder(std::string_view tag, const attempt_name& who, bool has_claim);
+std::pair<std::string, std::string> uncounted_holders(std::string_view tag);
+
+/// #ld: attempt_name. The number 0 has the `blocked_mark` of the group instead.
+std::string parked_request(std::uint64_t group, std::int64_t number);
+
+std::string rate_timer(std::int64_t generation); ///< #le: tag_wake
+
 /// The number in a key of l or #pq.
 std::int64_t place_number(std::string_view key);
 

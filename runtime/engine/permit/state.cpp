@@ -14,6 +14,13 @@ time_ms permits_state::next_wake() const {
   return next;
 }
 
+std::int64_t tag_use::taken() const {
+  auto sum = used;
+  for (const auto& second : starts)
+    sum += second.count;
+  return sum;
+}
+
 result<permits_memory> load_permits(const entity_id& id, const row_reader& reader) {
   auto row = TUTTI_TRY(read_row<permits_state>(reader, rows::permits()));
   return permits_memory{.id = id, .state = std::move(row).value_or(permits_state{})};

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-/// Who has which tags, and who waits for them (spec 04b §9). One entity for the whole system.
+/// Who has which tags, and who waits for them (spec 04b §9). Each shard has the tags that it owns.
 ///
 /// A request gets all its tags at once or none. One that has to wait stands in the line of a single
 /// tag that it cannot have now, in the order of `fair_shares`. So whoever gives a tag back looks at
@@ -31,6 +31,74 @@ struct tag_wake {
   }
 };
 
+/// How far the registry has distributed the permits that it managed alone before protocol 6.
+enum class hand_over_stage : std::uint8_t {
+  central = 0,
+  converting = 1, ///< requests become claims
+  clearing = 2,   ///< the old queues are erased
+  copying = 3,    ///< limits go to the shards
+  counting = 4,   ///< holders go to the owners
+  resuming = 5,   ///< waiting claims go to the owners
+  done = 6,
+};
+
+/// Starts within one second, which count toward a rate limit.
+struct recent_starts {
+  time_ms until = 0;
+  std::int64_t count = 0;
+
+  bool operator==(const recent_starts&) const = default;
+
+  template <class Self = recent_starts>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "until", &Self::until), field(2, "count", &Self::count));
+  }
+};
+
+/// A new limit grants nothing until each shard has reported the steps that already run.
+struct holder_count {
+  std::int64_t id = 0;
+  std::int64_t shards_left = 0;
+  std::vector<std::string> receipts{};
+  std::vector<attempt_name> handed_down{}; ///< enclosing steps that must not be counted
+
+  bool operator==(const holder_count&) const = default;
+
+  template <class Self = holder_count>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "id", &Self::id), field(2, "shards_left", &Self::shards_left),
+                      field(3, "receipts", &Self::receipts),
+                      field(4, "handed_down", &Self::handed_down));
+  }
+};
+
+/// A waiting request whose claim keeps the permits of other owners.
+struct keeping_request {
+  attempt_name who{};
+  time_ms until = 0;
+
+  bool operator==(const keeping_request&) const = default;
+
+  template <class Self = keeping_request>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "who", &Self::who), field(2, "until", &Self::until));
+  }
+};
+
+/// The oldest claim of a group that waits at another owner.
+struct blocked_mark {
+  std::int64_t number = 0;
+
+  template <class Self = blocked_mark>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "number", &Self::number));
+  }
+};
+
 /// The row of the entity itself.
 struct permits_state {
   std::int64_t last = 0; ///< number of the newest request
@@ -38,6 +106,10 @@ struct permits_state {
   /// them stand in line.
   std::vector<std::string> open;
   std::vector<tag_wake> wakes{}; ///< a timer is set for the earliest
+  std::int64_t serial = 0;       ///< the last ID of a request, count or timer
+  hand_over_stage stage = hand_over_stage::central; ///< of the registry
+  std::string next_key{};                           ///< of that stage
+  std::int64_t synced_shards = 0;
 
   time_ms next_wake() const;
 
@@ -45,7 +117,11 @@ struct permits_state {
 
   template <class self = permits_state>
   static constexpr auto fields() {
-    return field_list(model::field(1, "last", &self::last), model::field(2, "open", &self::open), model::field(550, "wakes", &self::wakes));
+    return field_list(model::field(1, "last", &self::last), model::field(2, "open", &self::open), model::field(550, "wakes", &self::wakes),
+                      model::field(1110, "serial", &self::serial),
+                      model::field(1111, "stage", &self::stage),
+                      model::field(1112, "next_key", &self::next_key),
+                      model::field(1113, "synced_shards", &self::synced_shards));
   }
 };
 
@@ -64,6 +140,13 @@ struct tag_use {
   std::optional<attempt_name> reserved_for{};
   std::int64_t parents = 0; ///< permits of holders with `is_parent`
   std::int64_t heavy_waiting = 0; ///< in its line, with a weight above 1
+  std::int64_t provisional = 0;   ///< used permits whose steps have not started
+  std::int64_t parked = 0;        ///< waiting requests that are not in its line
+  /// The number of the one provisional holder that may keep its permit as a reservation.
+  std::int64_t reserving_number = 0;
+  std::vector<keeping_request> keeping{};
+  std::vector<recent_starts> starts{}; ///< of a rate limit; the oldest has a timer
+  std::optional<holder_count> count{};
 
   bool operator==(const tag_use&) const = default;
 
@@ -72,8 +155,13 @@ struct tag_use {
 
   /// `withheld` permits are for other requests. A weight above the limit takes all permits.
   bool has_room(std::int64_t weight = 1, std::int64_t withheld = 0) const {
-    return !limit() || (*limit() > 0 && used + withheld + std::min(weight, *limit()) <= *limit());
+    return !limit()
+           || (*limit() > 0 && !count
+               && taken() + withheld + std::min(weight, *limit()) <= *limit());
   }
+
+  /// The permits of holders and of recent starts.
+  std::int64_t taken() const;
 
   template <class self = tag_use>
   static constexpr auto fields() {
@@ -82,7 +170,13 @@ struct tag_use {
                       field(3, "permit", &self::permit), field(4, "brought", &self::brought),
                       field(5, "brought_time", &self::brought_time),
                       field(400, "shares", &self::shares), field(550, "usage", &self::usage), field(551, "reserved_for", &self::reserved_for), field(552, "parents", &self::parents),
-                      field(770, "heavy_waiting", &self::heavy_waiting));
+                      field(770, "heavy_waiting", &self::heavy_waiting),
+                      model::field(1110, "provisional", &self::provisional),
+                      model::field(1111, "parked", &self::parked),
+                      model::field(1112, "reserving_number", &self::reserving_number),
+                      model::field(1113, "keeping", &self::keeping),
+                      model::field(1114, "starts", &self::starts),
+                      model::field(1115, "count", &self::count));
   }
 };
 
@@ -97,6 +191,11 @@ struct tag_request {
   std::optional<job_share> share{};
   bool is_parent = false; ///< it holds its tags while steps below it ask for permits
   ordered_map<std::int64_t> weights{}; ///< those above 1
+  std::optional<permit_terms> terms{}; ///< absent before the hand-over, when a step asks directly
+  bool is_provisional = false;
+  bool is_parked = false;
+  /// Where it is or was parked. When it stops waiting, the next request of that group resumes.
+  std::uint64_t group = 0;
 
   std::int64_t weight(const std::string& tag) const {
     const auto* found = weights.find(tag);
@@ -109,7 +208,11 @@ struct tag_request {
     return field_list(field(1, "tags", &self::tags), field(2, "number", &self::number),
                       field(3, "held", &self::held), field(4, "missing", &self::missing),
                       field(5, "time", &self::time), field(400, "share", &self::share), field(550, "is_parent", &self::is_parent),
-                      field(770, "weights", &self::weights));
+                      field(770, "weights", &self::weights),
+                      model::field(1110, "terms", &self::terms),
+                      model::field(1111, "is_provisional", &self::is_provisional),
+                      model::field(1112, "is_parked", &self::is_parked),
+                      model::field(1113, "group", &self::group));
   }
 };
 
@@ -121,6 +224,10 @@ inline bool takes_turns(const tag_use& use, const tag_request& request) {
 struct permits_memory {
   entity_id id;
   permits_state state;
+
+  hand_over_stage stage() const {
+    return id.instance_id == 0 ? state.stage : hand_over_stage::done;
+  }
 };
 
 result<permits_memory> load_permits(const entity_id& id, const row_reader& rows);

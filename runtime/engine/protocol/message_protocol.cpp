@@ -60,7 +60,7 @@ std::uint64_t protocol_of_steps(const std::vector<model::step>& steps) {
                          step.params && has_typed_reference(*step.params) ? protocol_6 : 1,
                          has_project_subject(step) || waits_for_offset(step) ? protocol_6 : 1,
                          step.job_template || step.strict_template ? protocol_6 : 1,
-                         step.strict_outputs ? protocol_6 : 1,
+                         step.strict_outputs || step.limits ? protocol_6 : 1,
                          step.steps ? protocol_of_steps(*step.steps) : 1});
   return protocol;
 }
@@ -122,7 +122,7 @@ std::uint64_t protocol_of_content(const message& request) {
   if (const auto* push = request.get_if<push_definition>();
       push
       && (push->request.workflow.renamed_from || push->request.workflow.renamed_to
-          || push->request.workflow.calendar))
+          || push->request.workflow.quiet_period || push->request.workflow.calendar))
     return protocol_6;
   if (const auto* push = request.get_if<push_definition>())
     return std::max(protocol_of_steps(push->request.workflow.steps),

@@ -127,6 +127,7 @@ struct pending_start {
   std::int64_t instance_id = 0;  ///< the queued run that takes it
   bool has_newer_events = false; ///< than that run was created with
   bool is_rerun = false;         ///< of `rerun_keys`
+  time_ms quiet_until = 0;       ///< it waits for further events until then. Protocol 6
 
   bool operator==(const pending_start&) const = default;
 
@@ -137,7 +138,8 @@ struct pending_start {
                       field(3, "stop_count", &Self::stop_count), field(4, "offers", &Self::offers),
                       field(5, "instance_id", &Self::instance_id),
                       field(6, "has_newer_events", &Self::has_newer_events),
-                      field(7, "is_rerun", &Self::is_rerun));
+                      field(7, "is_rerun", &Self::is_rerun),
+                      field(1110, "quiet_until", &Self::quiet_until));
   }
 };
 

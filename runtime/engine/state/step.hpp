@@ -230,6 +230,13 @@ enum class permit_state : std::uint8_t {
   held = 2,
 };
 
+/// Which entity has the claim of an attempt. Stored: append only.
+enum class permit_route : std::uint8_t {
+  registry = 0,
+  own_shard = 1,
+  none = 2, ///< its tags have no limits
+};
+
 /// The calls of an HTTP step.
 struct http_state {
   std::int64_t calls = 0; ///< begun so far
@@ -444,6 +451,8 @@ struct step_state {
   /// The responses of tables that it still awaits. Absent unless its checks have been recorded.
   std::optional<std::int64_t> pending_writes{};
   permit_state permits = permit_state::none;
+  permit_route route = permit_route::registry;
+  std::vector<std::string> uncounted_tags{}; ///< for which it has written an `uncounted_holder`
   bool is_priority_limited = false; ///< by the `max_priority` of its project
   std::int64_t priority = 0;        ///< set when it asks for a permit, a slot or a worker
   std::optional<external_id_state> external_id;
@@ -518,6 +527,7 @@ struct step_state {
       field(41, "at_breakpoint", &self::at_breakpoint),
       field(42, "dependencies", &self::dependencies), field(43, "matched", &self::matched),
       field(44, "outputs", &self::outputs), field(45, "permits", &self::permits),
+      field(1110, "route", &self::route), field(1111, "uncounted_tags", &self::uncounted_tags),
       field(960, "pending_writes", &self::pending_writes), field(400, "priority", &self::priority),
       field(150, "external_id", &self::external_id), field(46, "http", &self::http),
       field(47, "pod", &self::pod), field(680, "executor_pod", &self::executor_pod),

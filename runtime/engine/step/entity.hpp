@@ -12,7 +12,7 @@ using step_inbox
                  child_news, ask_values, values_told, resume_entity, signal_came, signal_announced,
                  bypass_signals, permits_given, worker_report, past_step_checked, answer_approval,
                  extend_timeouts, save_checkpoint, cache_inputs_read, cache_looked_up, submit_calls,
-                 call_finished, list_bytes_read, check_call_turn>;
+                 call_finished, list_bytes_read, check_call_turn, return_permits>;
 
 /// Processes a message and folds the consequences into `memory`.
 result<outcome> decide(step_memory& memory, const message& what, const surroundings& ctx);

@@ -2,7 +2,12 @@
 #include "runtime/access/step_rights.hpp"
 #include "runtime/engine/graph/carried_leaves.hpp"
 #include "runtime/engine/job/credentials.hpp"
+#include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/permit/claim.hpp"
+#include "runtime/engine/permit/rows.hpp"
+#include "runtime/engine/permit/tag_names.hpp"
 #include "runtime/engine/share/project_limits.hpp"
+#include "runtime/engine/step/declared_limits.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/tags.hpp"
 #include "runtime/model/connections/connection.hpp"
@@ -75,6 +80,8 @@ status require_tag_right(const step_memory& mem, const engine_options& options,
                          const std::string& tag) {
   if (tag.starts_with(project_tag_prefix))
     return error{ec::forbidden, "it is reserved for the slots of a project"};
+  if (!tag.starts_with(own_prefix) && parse_declared_tag(tag))
+    return error{ec::forbidden, "it is reserved for the setting limits"};
   const auto wanted = access::tag_right(tag);
   if (!wanted || wanted->on != access::resource::connection || !options.checks_rights())
     return unit{};
@@ -156,10 +163,41 @@ result<std::vector<wanted_tag>> tags_of(const step_memory& mem, const engine_opt
   return out;
 }
 
+result<permit_route> route_for(const step_state& state, const std::vector<wanted_tag>& tags,
+                               const row_reader& shard) {
+  // A request by another route could overtake the return of the attempt's earlier permits.
+  const auto has_asked = state.is_past_first_call() || state.turn != call_turn::unchecked;
+  const auto are_local = TUTTI_TRY(shard.get(rows::permits_are_local()));
+  if (!are_local || (has_asked && state.route == permit_route::registry))
+    return permit_route::registry;
+  for (const auto& tag : tags)
+    if (const auto is_limited = TUTTI_TRY(is_limited_tag(shard, tag.name)); is_limited)
+      return permit_route::own_shard;
+  return permit_route::none;
+}
+
+entity_id claimant_of(const step_memory& mem, shard_no shards) {
+  return mem.state.route == permit_route::registry
+           ? permits_entity()
+           : permits_entity(shard_of(mem.id, shards), shards);
+}
+
+void release_tags(step_memory& mem, const return_permits& request, shard_no shards, outcome& out) {
+  for (auto& tag : std::exchange(mem.state.uncounted_tags, {}))
+    if (request.only && !is_among_tags(tag, *request.only))
+      mem.state.uncounted_tags.push_back(std::move(tag));
+    else
+      out.rows.push_back({rows::uncounted_holder(tag, request.who, false), std::nullopt});
+  if (mem.state.route != permit_route::none)
+    send(out, claimant_of(mem, shards), request);
+}
+
 } // namespace
 
 /// False if there is nothing to ask for, so that the work can begin.
 bool step_processor::asks_for_permits() {
+  auto& state = mem_.state;
+  const auto& definition = mem_.definition();
   auto tags = tags_of(mem_, *ctx_.options);
   if (!tags && tags.error().code == ec::forbidden)
     fail_at_once(tags.error().message);
@@ -167,15 +205,49 @@ bool step_processor::asks_for_permits() {
     broken_ = tags.error();
   if (!tags)
     return true;
+  if (definition.limits) {
+    const auto declared = declared_limit_tags(mem_, scope());
+    if (!declared) {
+      fail_at_once(declared.error().message);
+      return true;
+    }
+    // They go first, so that the backlog of one key does not reach the tags that all keys share.
+    tags->insert(tags->begin(), declared->begin(), declared->end());
+  }
   if (tags->empty())
     return false;
-  mem_.state.permits = permit_state::asked;
+  const auto route = route_for(state, *tags, *ctx_.rows);
+  if (!route) {
+    broken_ = route.error();
+    return true;
+  }
+  ask_permits request{{mem_.id, state.attempt},
+                      std::move(*tags),
+                      steps_above(mem_.run->initiator()),
+                      current_share(),
+                      has_runs_below(definition.type)
+                        && (*route != permit_route::registry || all_speak(protocol_6, ctx_))};
   changed_ = true;
-  send(permits_entity(), ask_permits{{mem_.id, mem_.state.attempt},
-                                     std::move(*tags),
-                                     steps_above(mem_.run->initiator()),
-                                     current_share()});
-  return true;
+  state.route = *route;
+  if (*route != permit_route::none) {
+    state.permits = permit_state::asked;
+    send(claimant_of(mem_, ctx_.options->shards), std::move(request));
+    return true;
+  }
+  state.permits = permit_state::held;
+  write_uncounted(request, false, out_);
+  for (auto& tag : request.tags)
+    state.uncounted_tags.push_back(std::move(tag.name));
+  return false;
+}
+
+/// From the workflow of a queued run below this step.
+void step_processor::on(const return_permits& request) {
+  out_.at_rest = over();
+  if (request.who.attempt != mem_.state.attempt || mem_.state.permits != permit_state::held)
+    return;
+  changed_ = true;
+  release_tags(mem_, request, ctx_.options->shards, out_);
 }
 
 void step_processor::on(const permits_given& x) {
@@ -183,7 +255,12 @@ void step_processor::on(const permits_given& x) {
   auto mine = x.attempt == state.attempt && state.permits != permit_state::none;
   if (!mine) {
     // It has ended in the meantime. That they are given back twice does no harm.
-    send(permits_entity(), return_permits{{mem_.id, x.attempt}});
+    send(x.from.value_or(permits_entity()), return_permits{{mem_.id, x.attempt}});
+    return;
+  }
+  if (x.is_unrequested) {
+    state.route = permit_route::own_shard;
+    changed_ = true;
     return;
   }
   if (state.permits == permit_state::held)
@@ -200,7 +277,7 @@ void step_processor::give_back_permits() {
   if (mem_.state.permits == permit_state::none)
     return;
   mem_.state.permits = permit_state::none;
-  send(permits_entity(), return_permits{{mem_.id, mem_.state.attempt}});
+  release_tags(mem_, {{mem_.id, mem_.state.attempt}}, ctx_.options->shards, out_);
 }
 
 } // namespace tutti::engine

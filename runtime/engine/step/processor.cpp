@@ -172,7 +172,7 @@ result<outcome> decide(step_memory& memory, const message& what, const surroundi
 
 std::optional<outcome> decide_without_step(const entity_id& id, const message& what) {
   // A keeper may have read a timer from the rows just before the end of its step called it off.
-  if (what.is<timer_fired>() || what.is<extend_timeouts>())
+  if (what.is<timer_fired>() || what.is<extend_timeouts>() || what.is<return_permits>())
     return outcome{};
   if (what.is<signal_came>() || what.is<signal_announced>() || what.is<pod_update>()
       || what.is<output_data_told>() || what.is<http_answered>())
@@ -208,7 +208,7 @@ std::optional<outcome> decide_without_step(const entity_id& id, const message& w
   }
   if (auto* given = what.get_if<permits_given>()) {
     outcome out;
-    send(out, permits_entity(), return_permits{{id, given->attempt}});
+    send(out, given->from.value_or(permits_entity()), return_permits{{id, given->attempt}});
     return out;
   }
   auto* news = what.get_if<job_update>();

@@ -43,6 +43,7 @@ public:
   void on(const signal_announced& x);
   void on(const bypass_signals& x);
   void on(const permits_given& x);
+  void on(const return_permits& request);
   void on(const cache_inputs_read& response);
   void on(const cache_looked_up& response);
   void on(const past_step_checked& response);

@@ -1,6 +1,7 @@
 #include "runtime/engine/step/tags.hpp"
 
 #include "runtime/engine/params/template_use.hpp"
+#include "runtime/engine/permit/tag_names.hpp"
 #include "runtime/model/step_types/python/driver.hpp"
 
 #include <algorithm>
@@ -38,6 +39,9 @@ known_tags tags_below(const std::vector<model::step>& steps) {
     if (x.tags)
       for (auto& tag : *x.tags)
         out = joined(std::move(out), std::vector<std::string>{tag.name});
+    if (x.limits)
+      for (auto& limit : *x.limits)
+        out = joined(std::move(out), std::vector{declared_tag_name({}, {.name = limit.name})});
     if (x.steps)
       out = joined(std::move(out), tags_below(*x.steps));
   }

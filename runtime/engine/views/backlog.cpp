@@ -74,11 +74,11 @@ status add_permit_use(backlog& sum, const row_reader& shard, time_ms now) {
     const auto tag = rows::first_text(key);
     sum.permits_used += use.used;
     if (use.permit && sum.permits.size() < named_tags_max)
-      sum.permits.emplace(tag, permit_summary{*use.permit, use.used, use.waiting});
+      sum.permits.emplace(tag, permit_summary{*use.permit, use.used, use.waiting + use.parked});
     if (use.waiting > 0 && --sum.queues_left >= 0)
       wait = longest_permit_wait(shard, tag, now);
     if (wait)
-      sum.permit_queue.add(use.waiting, *wait);
+      sum.permit_queue.add(use.waiting + use.parked, *wait);
     return wait && --sum.keys_left >= 0;
   };
   const auto read = scan_rows<tag_use>(shard, range.first, range.second, add);

@@ -1,8 +1,14 @@
+#include "runtime/engine/permit/claim.hpp"
 #include "runtime/engine/permit/rows.hpp"
 #include "runtime/engine/permit/state.hpp"
+#include "runtime/engine/permit/tag_names.hpp"
+#include "runtime/engine/rows/tables.hpp"
 #include "runtime/engine/share/project_limits.hpp"
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/views/why/permit_wait.hpp"
 #include "runtime/model/json.hpp"
+
+#include <map>
 
 /// Tag permits, and who waits for them (spec 05 §7).
 namespace tutti::engine::views {
@@ -24,11 +30,10 @@ std::string steps(std::int64_t n, std::string_view one, std::string_view many) {
 
 /// `[wf][1][1][a], [wf][2][1][a] and 3 more`.
 /// Names only the holders that the caller may view.
-result<std::string> holders_text(const shard_reader& from, const std::string& tag,
-                                 std::int64_t used) {
+result<std::string> holders_text(const shard_reader& from, const permit_wait& wait) {
   std::vector<entity_id> holders;
-  auto [begin, end] = rows::tag_places(tag, true);
-  auto ok = reader_of(from).scan(begin, end, [&](std::string_view, std::string_view value) {
+  auto [begin, end] = rows::tag_places(wait.tag, true);
+  auto ok = wait.rows->scan(begin, end, [&](std::string_view, std::string_view value) {
     if (auto who = model::decode<attempt_name>(value))
       holders.push_back(std::move(who->step));
     return holders.size() < holders_told_max;
@@ -37,7 +42,7 @@ result<std::string> holders_text(const shard_reader& from, const std::string& ta
     return ok.error();
   std::string out;
   // `used` counts permits, and a holder may have several.
-  auto more = holders.size() < holders_told_max ? std::ssize(holders) : used;
+  auto more = holders.size() < holders_told_max ? std::ssize(holders) : wait.use.used;
   for (const auto& step : holders)
     if (!from.visible || from.visible(access::resource::workflow, step.workflow_id)) {
       out += (out.empty() ? "" : ", ") + to_string(step);
@@ -46,8 +51,10 @@ result<std::string> holders_text(const shard_reader& from, const std::string& ta
   return more > 0 && !out.empty() ? out + " and " + std::to_string(more) + " more" : out;
 }
 
-result<std::string> ahead_text(const row_reader& reader, const tag_request& wish) {
-  std::int64_t ahead = 0;
+result<std::string> ahead_text(const permit_wait& wait) {
+  const auto& reader = *wait.rows;
+  const auto& wish = wait.request;
+  auto ahead = wait.parked_count;
   auto ok = reader.scan(rows::tag_places(wish.missing, false).first,
                         rows::tag_place(wish.missing, false, wish.number),
                         [&](auto, auto) { return ++ahead < ahead_told_max; });
@@ -55,7 +62,7 @@ result<std::string> ahead_text(const row_reader& reader, const tag_request& wish
     return ok.error();
   if (ahead == 0)
     return std::string{"this step is next"};
-  return (ahead == ahead_told_max ? "at least " : "")
+  return (ahead >= ahead_told_max ? "at least " : "")
          + steps(ahead, "step is ahead in the queue", "steps are ahead in the queue");
 }
 
@@ -80,10 +87,76 @@ json::object tag_json(std::string_view tag, const tag_use& x) {
   json::object out{{"tag", text(tag)}};
   if (auto limit = x.limit())
     out["max_allowed"] = *limit;
-  out["running"] = x.used;
-  out["waiting"] = x.waiting;
+  out["running"] = x.taken();
+  out["waiting"] = x.waiting + x.parked;
   return out;
 }
+
+std::string limit_text(const permit_wait& wait) {
+  const auto& tag = wait.tag;
+  const auto limit = wait.use.limit().value_or(0);
+  const auto most = "at most " + steps(limit, "step", "steps");
+  if (const auto declared = parse_declared_tag(tag))
+    return "the limit [" + declared->name + "] allows " + most
+           + (declared->is_rate ? " to start per minute" : " at a time")
+           + (declared->key ? " for the key [" + *declared->key + "]" : "")
+           + (wait.use.permit ? ", as set with 'tutti permits'" : "");
+  if (wait.request.weight(tag) > 1 || wait.use.heavy_waiting > 0)
+    return "tag [" + tag + "] has " + steps(limit, "permit", "permits") + ", and this step needs "
+           + std::to_string(wait.request.weight(tag));
+  if (tag.starts_with(project_tag_prefix))
+    return pool_text(tag.substr(project_tag_prefix.size())) + " may run " + most
+           + " at a time (max_slots)";
+  return most + " with tag [" + tag + "] may run at a time";
+}
+
+/// Merges the first tags of a range from all shards.
+struct tag_page {
+  std::size_t size_max = 0;
+  std::string begin{}; ///< both are keys without their table
+  std::string end = "\xff";
+  std::map<std::string, tag_use, std::less<>> tags{};
+
+  /// Null if the tag is beyond the page.
+  tag_use* entry(std::string_view tag) {
+    if (tags.size() == size_max && tag > tags.rbegin()->first)
+      return nullptr;
+    auto* found = &tags[std::string{tag}];
+    if (tags.size() > size_max)
+      tags.erase(std::prev(tags.end()));
+    return found;
+  }
+
+  status add_queues(const row_reader& shard) {
+    return scan_rows<tag_use>(shard, 'u' + begin, 'u' + end, [&](auto key, tag_use use) {
+      auto* listed = entry(rows::first_text(key));
+      if (listed)
+        *listed = std::move(use);
+      return listed != nullptr;
+    });
+  }
+
+  /// Counts the running steps of tags without a limit, up to a bound for each tag and shard.
+  status add_uncounted(const row_reader& shard) {
+    constexpr std::int64_t holders_max = 2000;
+    const auto table = rows::table(rows::table_named("uncounted_holders")).first;
+    for (auto next = table + begin; !next.empty() && next < table + end;) {
+      const tag_use* previous = nullptr;
+      std::int64_t count = 0;
+      const auto add = [&](std::string_view key, const uncounted_holder& holder) {
+        auto* listed = entry(rows::first_text(key));
+        count = std::exchange(previous, listed) == listed ? count + 1 : 0;
+        if (listed && (listed->limit() || count == holders_max))
+          next = rows::uncounted_holders(rows::first_text(key)).second;
+        else if (listed)
+          listed->used += holder.weight;
+        return listed && next.empty();
+      };
+      TUTTI_TRY(scan_rows<uncounted_holder>(shard, std::exchange(next, {}), table + end, add));
+    }
+    return unit{};
+  }
+};
 
 } // namespace
 
@@ -98,31 +171,24 @@ json_result tag_permit(const shard_reader& from, const std::string& tag) {
 
 json_result tags_in_use(const shard_reader& from, std::int64_t first, const std::string& cursor,
                         const std::string& project) {
-  json::array elements;
-  auto more = false;
-  std::optional<error> broken;
-  auto [begin, end] = rows::table('u');
+  tag_page page{.size_max = static_cast<std::size_t>(first) + 1};
   if (!project.empty()) {
     // Its prefixes end with '.' and '/', which directly precede '0'.
-    begin = rows::tag_use(project + '.');
-    end = rows::tag_use(project + '0');
+    page.begin = project + '.';
+    page.end = project + '0';
   }
-  // Keys end with a zero byte: the next one is behind it.
+  // A zero byte follows the name in each key.
   if (!cursor.empty())
-    begin = std::clamp(rows::tag_use(cursor) + '\0', begin, end);
-  auto ok = reader_of(from).scan(begin, end, [&](std::string_view key, std::string_view value) {
-    more = static_cast<std::int64_t>(elements.size()) == first;
-    auto use = model::decode<tag_use>(value);
-    if (!use)
-      broken = use.error();
-    else if (!more)
-      elements.push_back(tag_json(rows::first_text(key), *use));
-    return !more && !broken;
-  });
-  if (!ok)
-    return ok.error();
-  if (broken)
-    return *broken;
+    page.begin = std::string{std::clamp(cursor + '\1', page.begin, page.end)};
+  for (shard_no shard = 0; shard < from.shards; ++shard)
+    TUTTI_TRY(page.add_queues(from.rows(shard)));
+  for (shard_no shard = 0; shard < from.shards; ++shard)
+    TUTTI_TRY(page.add_uncounted(from.rows(shard)));
+  const auto more = page.tags.size() == page.size_max;
+  json::array elements;
+  for (const auto& [tag, use] : page.tags)
+    if (std::ssize(elements) < first)
+      elements.push_back(tag_json(tag, use));
   json::object info{{"end_cursor", nullptr}, {"has_next_page", more}};
   if (!elements.empty())
     info["end_cursor"] = elements.back().as_object()["tag"];
@@ -132,36 +198,32 @@ json_result tags_in_use(const shard_reader& from, std::int64_t first, const std:
 
 std::string permits_text(const shard_reader& from, const entity_id& step, std::int64_t attempt,
                          std::string* summary) {
-  auto& reader = reader_of(from);
-  auto wish = read_row<tag_request>(reader, rows::tag_request({step, attempt}));
-  if (!wish)
-    return wish.error().message;
-  if (!*wish)
+  const auto found = find_permit_wait(from, {step, attempt});
+  if (!found)
+    return found.error().message;
+  if (!*found)
     return "requesting permits for its tags";
-  if ((*wish)->held)
-    return "permits acquired; about to start";
-  auto& tag = (*wish)->missing;
-  auto use = read_row<tag_use>(reader, rows::tag_use(tag));
-  auto holders = use && *use ? holders_text(from, tag, (*use)->used) : result<std::string>{""};
-  const auto ahead = use && *use && takes_turns(**use, **wish)
-                       ? result<std::string>{turns_text((*use)->shares, *(*wish)->share)}
-                       : ahead_text(reader, **wish);
-  if (!use || !holders || !ahead)
-    return "waiting for a permit for tag [" + tag + "]";
-  auto limit = *use ? (*use)->limit().value_or(0) : 0;
-  auto out = "at most " + steps(limit, "step", "steps") + " with tag [" + tag
-             + "] may run at a time";
-  if (tag.starts_with(project_tag_prefix))
-    out = pool_text(tag.substr(project_tag_prefix.size())) + " may run at most "
-          + steps(limit, "step", "steps") + " at a time (max_slots)";
-  if ((*wish)->weight(tag) > 1 || (*use && (*use)->heavy_waiting > 0))
-    out = "tag [" + tag + "] has " + steps(limit, "permit", "permits") + ", and this step needs "
-          + std::to_string((*wish)->weight(tag));
+  const auto& wait = **found;
+  const auto& use = wait.use;
+  const auto holders = holders_text(from, wait);
+  const auto ahead = takes_turns(use, wait.request)
+                       ? result<std::string>{turns_text(use.shares, *wait.request.share)}
+                       : ahead_text(wait);
+  if (!holders || !ahead || !use.limit())
+    return "waiting for a permit for tag [" + wait.tag + "]";
+  auto out = limit_text(wait);
   if (summary)
     *summary = out;
+  if (use.count)
+    out += "; the limit is new, and " + steps(use.count->shards_left, "shard has", "shards have")
+           + " yet to report the steps that already run";
   if (!holders->empty())
     out += "; held by " + *holders;
-  if (*use && (*use)->reserved_for && (*use)->reserved_for->step != step)
+  if (!use.starts.empty() && from.now)
+    out += "; the next start is possible in "
+           + std::to_string(std::max<time_ms>(use.starts.front().until - from.now(), 0) / 1000 + 1)
+           + " s";
+  if ((use.reserved_for && use.reserved_for->step != step) || use.reserving_number != 0)
     out += "; one permit is reserved for an overdue step that also needs another tag";
   return out + "; " + *ahead;
 }

@@ -2,9 +2,11 @@
 #include "runtime/base/wait_reasons.hpp"
 #include "runtime/engine/permit/rows.hpp"
 #include "runtime/engine/permit/state.hpp"
+#include "runtime/engine/permit/tag_names.hpp"
 #include "runtime/engine/share/project_limits.hpp"
 #include "runtime/engine/state/approval.hpp"
 #include "runtime/engine/views/why.hpp"
+#include "runtime/engine/views/why/permit_wait.hpp"
 
 #include <algorithm>
 
@@ -63,11 +65,12 @@ status add_queue_remedy(json::object& out, const shard_reader& from, const run_n
 
 status add_permit_remedy(json::object& out, const shard_reader& from, const attempt_name& who) {
   constexpr std::int64_t counted_max = 1000;
-  const auto& reader = from.of(permits_entity());
-  const auto request = read_row<tag_request>(reader, rows::tag_request(who));
-  if (!request || !*request || (*request)->held)
-    return request ? status{unit{}} : status{request.error()};
-  const auto& tag = (*request)->missing;
+  const auto wait = TUTTI_TRY(find_permit_wait(from, who));
+  if (!wait || wait->use.count)
+    return unit{};
+  const auto& reader = *wait->rows;
+  const auto& tag = wait->tag;
+  const auto& use = wait->use;
   std::size_t examined = 0;
   json::array ahead;
   const auto name = [&](std::string_view, std::string_view value) {
@@ -83,20 +86,25 @@ status add_permit_remedy(json::object& out, const shard_reader& from, const atte
   };
   const auto [begin, end] = rows::tag_places(tag, true);
   TUTTI_TRY(reader.scan(begin, end, name));
-  std::int64_t position = 1;
+  std::int64_t position = 1 + wait->parked_count;
   auto ok = reader.scan(rows::tag_places(tag, false).first,
-                        rows::tag_place(tag, false, (*request)->number),
+                        rows::tag_place(tag, false, wait->request.number),
                         [&](std::string_view key, std::string_view value) {
                           name(key, value);
                           return ++position <= counted_max;
                         });
   out["ahead"] = std::move(ahead);
-  const auto use = TUTTI_TRY(read_row<tag_use>(reader, rows::tag_use(tag)));
-  if (position > counted_max || !use)
+  if (position > counted_max)
     return ok;
   out["position"] = position;
+  // A manual limit would override the definition until somebody removes it.
+  if (!use.permit && parse_declared_tag(tag))
+    return ok;
   // Priorities and other owners can pass the step, so only a limit for all is sure to start it.
-  const auto limit = use->used + (takes_turns(*use, **request) ? use->waiting : position);
+  const auto limit = use.taken()
+                     + (takes_turns(use, wait->request)
+                          ? use.waiting + wait->parked_count + (wait->request.is_parked ? 1 : 0)
+                          : position);
   if (tag.starts_with(project_tag_prefix)) {
     // No command sets the limit of a pool of environments.
     if (is_pool_tag(tag))

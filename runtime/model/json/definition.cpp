@@ -116,7 +116,8 @@ bool has_member(step_kind kind, std::string_view name) {
          || (kind == step_kind::step && (name == "strict_template" || name == "strict_outputs"))
          || (kind == step_kind::while_ && contains(template_call_members, name))
          || (kind != step_kind::template_
-             && (name == "generated" || contains(start_condition_members, name)));
+             && (name == "generated" || name == "limits"
+                 || contains(start_condition_members, name)));
 }
 
 constexpr std::string_view defaults_member = "defaults";

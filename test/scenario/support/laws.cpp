@@ -1,4 +1,5 @@
 #include "runtime/engine/cache/state.hpp"
+#include "runtime/engine/permit/rows.hpp"
 #include "runtime/engine/permit/state.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
@@ -193,6 +194,10 @@ void world::check_timers() const {
     if (x.what.kind == timer_kind::deadline) {
       auto workflow = load_workflow(x.entity.workflow_id, reader().of(x.entity));
       CHECK((workflow && workflow->state.deadlines.check_time == x.what.due));
+      continue;
+    }
+    if (x.what.kind == timer_kind::permit_rate) {
+      CHECK(reader().of(x.entity).get(rows::rate_timer(x.what.generation)).value());
       continue;
     }
     if (x.what.kind == timer_kind::permit_hold) {

@@ -7,10 +7,13 @@ using namespace tutti::engine;
 
 namespace {
 
-/// The core alone: steps are numbers, and what they are told is a list.
+/// The queues alone, as before the hand-over: steps are numbers, and what they are told is a list.
 class permits {
 public:
-  permits() { around_.rows = &rows; }
+  permits() {
+    around_.rows = &rows;
+    around_.protocol = &protocol_;
+  }
 
   test::map_rows rows;
   std::vector<std::int64_t> given; ///< steps, in the order in which they were told
@@ -85,6 +88,7 @@ private:
   }
 
   surroundings around_;
+  std::function<std::uint64_t()> protocol_ = [] { return 5; };
 
 public:
   /// Happens before the permits hear of themselves for the first time.

@@ -1,6 +1,7 @@
 #include "runtime/engine/permit/rows.hpp"
 #include "runtime/engine/permit/state.hpp"
 #include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/views/why/permit_wait.hpp"
 #include "tools/sim/features/feature.hpp"
 
 #include <fmt/format.h>
@@ -77,8 +78,8 @@ private:
 
   void check_behind_loop() {
     const auto light = light_after_heavy("by_loop");
-    const auto loop = request_of("loop");
-    const auto permits = permit_row<engine::permits_state>(engine::rows::permits());
+    const auto loop = request_of("by_loop", "loop");
+    const auto permits = permit_row<engine::permits_state>("by_loop", engine::rows::permits());
     // The queues of open tags are served by the next message.
     if (!light || !loop || !loop->is_parent || !permits || !permits->open.empty())
       return;
@@ -89,19 +90,21 @@ private:
 
   /// The request of the light step, if the heavy step has asked before it and still waits.
   std::optional<engine::tag_request> light_after_heavy(const std::string& tag) const {
-    const auto heavy = request_of(tag + "_2");
-    const auto light = request_of(tag + "_1");
+    const auto heavy = request_of(tag, tag + "_2");
+    const auto light = request_of(tag, tag + "_1");
     return heavy && light && !heavy->held && heavy->number < light->number ? light : std::nullopt;
   }
 
-  std::optional<engine::tag_request> request_of(const std::string& step_id) const {
+  std::optional<engine::tag_request> request_of(const std::string& tag,
+                                                const std::string& step_id) const {
     return permit_row<engine::tag_request>(
-      engine::rows::tag_request({engine::step_entity(overtaking_workflow, 1, 1, step_id), 1}));
+      tag, engine::rows::tag_request({engine::step_entity(overtaking_workflow, 1, 1, step_id), 1}));
   }
 
   template <class T>
-  std::optional<T> permit_row(const std::string& key) const {
-    const auto row = engine::read_row<T>(reader().of(engine::permits_entity()), key);
+  std::optional<T> permit_row(const std::string& tag, const std::string& key) const {
+    const auto shard = engine::views::rows_of_tag(reader(), tag);
+    const auto row = shard ? engine::read_row<T>(**shard, key) : shard.error();
     return row ? *row : std::nullopt;
   }
 

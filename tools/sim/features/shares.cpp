@@ -1,6 +1,7 @@
 #include "runtime/engine/permit/rows.hpp"
 #include "runtime/engine/permit/state.hpp"
 #include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/views/why/permit_wait.hpp"
 #include "tools/sim/features/feature.hpp"
 
 #include <fmt/format.h>
@@ -83,9 +84,8 @@ private:
   }
 
   std::optional<engine::tag_use> tag_row() const {
-    const auto row = engine::read_row<engine::tag_use>(reader().of(engine::permits_entity()),
-                                                       engine::rows::tag_use(shared_tag));
-    return row ? *row : std::nullopt;
+    const auto use = engine::views::read_tag_use(reader(), shared_tag);
+    return use ? std::optional{*use} : std::nullopt;
   }
 
   /// Empty if one of the steps cannot be read.

@@ -1,9 +1,8 @@
 #include "runtime/engine/views/projects/slots.hpp"
 
-#include "runtime/engine/permit/rows.hpp"
-#include "runtime/engine/permit/state.hpp"
 #include "runtime/engine/share/project_limits.hpp"
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/views/why/permit_wait.hpp"
 
 namespace tutti::engine::views {
 
@@ -65,9 +64,8 @@ result<project_slots> read_project_slots(const shard_reader& from, const model::
                                          const std::set<std::string>& workflows) {
   if (!project.limits.max_slots)
     return count_dispatched_jobs(from, project.name, workflows);
-  const auto use = TUTTI_TRY(
-    read_row<tag_use>(from.of(permits_entity()), rows::tag_use(project_slot_tag(project).name)));
-  return use ? project_slots{use->used, use->waiting} : project_slots{};
+  const auto use = TUTTI_TRY(read_tag_use(from, project_slot_tag(project).name));
+  return project_slots{use.used, use.waiting + use.parked};
 }
 
 } // namespace tutti::engine::views

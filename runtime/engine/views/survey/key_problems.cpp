@@ -14,6 +14,19 @@ namespace {
 constexpr std::size_t explained_keys_max = 20;
 constexpr std::size_t explained_gaps_max = 5;
 
+/// `2026-01-05T06:00:00`
+std::string utc_second_text(time_ms time) {
+  auto minute = utc_minute_text(time);
+  minute.pop_back();
+  return fmt::format("{}:{:02}", minute, time / 1000 % 60);
+}
+
+std::string_view key_wait_code(const key_record& record) {
+  if (!record.has_live_start())
+    return wait_reason::key_missed;
+  return record.pending->quiet_until != 0 ? wait_reason::quiet_period : wait_reason::key_waiting;
+}
+
 /// Continues a sentence that starts with the key.
 result<std::string> key_wait_text(const row_reader& reader, const std::string& workflow_id,
                                   const key_record& record) {
@@ -21,6 +34,9 @@ result<std::string> key_wait_text(const row_reader& reader, const std::string& w
     return fmt::format("has events that started no run, because the trigger was off or rejected "
                        "them; run 'tutti partitions workflow:{} --run missing,stale'",
                        workflow_id);
+  if (record.pending->quiet_until != 0)
+    return fmt::format("is waiting for further events until {}Z (quiet_period); it has {} so far",
+                       utc_second_text(record.pending->quiet_until), record.pending->offers);
   if (!record.active.empty())
     return fmt::format("has new events, and runs again after instance {}",
                        record.active.back().instance_id);
@@ -34,19 +50,14 @@ result<std::string> key_wait_text(const row_reader& reader, const std::string& w
 
 json::object key_reason(std::string_view subject, std::string_view code, const std::string& message,
                         time_ms since) {
-  json::object out{{"subject", text(subject)},
-                   {"waits_for", code == wait_reason::key_waiting ? "signal" : "nothing"},
-                   {"message", text(message)}};
+  json::object out{
+    {"subject", text(subject)},
+    {"waits_for",
+     code == wait_reason::key_waiting || code == wait_reason::quiet_period ? "signal" : "nothing"},
+    {"message", text(message)}};
   add_code(out, code);
   put_time(out, "since", since);
   return out;
-}
-
-/// `2026-01-05T06:00:00`
-std::string utc_second_text(time_ms time) {
-  auto minute = utc_minute_text(time);
-  minute.pop_back();
-  return fmt::format("{}:{:02}", minute, time / 1000 % 60);
 }
 
 } // namespace
@@ -67,11 +78,10 @@ status add_key_reasons(json::array& out, const shard_reader& from, const workflo
       continue;
     const auto why = TUTTI_TRY(key_wait_text(reader, id, *record));
     const auto has_more = i + 1 == explained_keys_max && keys.size() > explained_keys_max;
-    out.push_back(key_reason(
-      "signal trigger",
-      record->has_live_start() ? wait_reason::key_waiting : wait_reason::key_missed,
-      record->key.text() + " " + why + (has_more ? "; earlier keys have no run either" : ""),
-      record->pending->since));
+    out.push_back(key_reason("signal trigger", key_wait_code(*record),
+                             record->key.text() + " " + why
+                               + (has_more ? "; earlier keys have no run either" : ""),
+                             record->pending->since));
   }
   const auto& gaps = state.keys.gaps;
   for (auto i = gaps.size() - std::min(gaps.size(), explained_gaps_max); i < gaps.size(); ++i)

@@ -1,6 +1,7 @@
 #include "runtime/engine/index/run_terms.hpp"
 #include "runtime/engine/index/update.hpp"
 #include "runtime/engine/keys/merged_events.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/start/build.hpp"
 #include "runtime/engine/state/child_run.hpp"
 #include "runtime/engine/state/run_date.hpp"
@@ -74,7 +75,7 @@ void run_admission::free_tags_above(const run_spec& queued) {
   if (tags && tags->empty())
     return;
   for (auto& step : steps_above(queued.initiator))
-    send(permits_entity(), return_permits{std::move(step), tags});
+    send(all_speak(protocol_6, ctx_) ? step.step : permits_entity(), return_permits{step, tags});
 }
 
 /// A run that cannot begin is kept as failed, whatever the run strategy. With `on_failure` it takes

@@ -32,6 +32,8 @@ status key_starter::wake(key_record& record, time_ms time) {
     if (std::exchange(links.probe_share, 0) != 0 && ++links.early_rounds < early_probe_rounds_max)
       links.needs_probe = true;
   }
+  if (record.pending && record.pending->quiet_until == time)
+    record.pending->quiet_until = 0;
   if (links.recheck_time == time)
     recheck_producers(record);
   return start_key(record);

@@ -48,6 +48,14 @@ bool waits_for_producers(const key_record& record, time_ms now) {
   return record.links.paused_until != 0 || (record.links.hold_count > 0 && !is_stream);
 }
 
+/// 0 if the start must not wait any longer. It also starts before its run would omit events.
+time_ms quiet_period_end(const model::quiet_period& period, const pending_start& pending,
+                         time_ms now) {
+  const auto end = std::min(now + period.duration_ms(), pending.since + period.max_wait_ms());
+  const auto is_full = pending.offers >= static_cast<std::int64_t>(merged_events_max / 2);
+  return end <= now || is_full || pending.instance_id != 0 ? 0 : end;
+}
+
 } // namespace
 
 /// What the request would start with the default version. Nothing if it has been reported.
@@ -108,6 +116,8 @@ status key_starter::on(const offer_key& offer) {
   if (is_missed && !record.pending && offer.event_time < record.launch_time && !is_unread)
     return unit{};
   store_offer(record, offer.start, kind);
+  if (const auto& period = definition->workflow.quiet_period; kind == pending_kind::live)
+    record.pending->quiet_until = period ? quiet_period_end(*period, *record.pending, ctx_.now) : 0;
   return start_key(record);
 }
 
@@ -239,7 +249,8 @@ status key_starter::start_key(key_record& record) {
     record.pending->kind = pending_kind::stopped;
     return unit{};
   }
-  if (record.active_count > 0 || waits_for_producers(record, ctx_.now))
+  if (record.active_count > 0 || record.pending->quiet_until != 0
+      || waits_for_producers(record, ctx_.now))
     return unit{};
   if (std::exchange(record.links.needs_probe, false) && begin_probe(record))
     return unit{};

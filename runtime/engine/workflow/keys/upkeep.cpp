@@ -40,7 +40,8 @@ std::set<time_ms> due_times_of(const std::optional<key_record>& record) {
   if (!record)
     return {};
   std::set<time_ms> times{record->expiry_time, record->links.paused_until,
-                          record->links.recheck_time};
+                          record->links.recheck_time,
+                          record->pending ? record->pending->quiet_until : 0};
   times.erase(0);
   return times;
 }

@@ -1,0 +1,59 @@
+#include "runtime/dsl/pipelines/flow_control_keys.hpp"
+
+#include "runtime/dsl/yaml_json.hpp"
+#include "runtime/params/interpolate.hpp"
+
+#include <boost/json/value.hpp>
+
+#include <algorithm>
+
+namespace tutti::dsl {
+
+bool is_limits_setting(const node& value) {
+  return std::ranges::all_of(one_or_many(value), [](const node& limit) {
+    return limit.find("concurrency") != nullptr || limit.find("per_minute") != nullptr;
+  });
+}
+
+boost::json::value read_limits_setting(const node& value, const path& where,
+                                       const form_context& ctx) {
+  boost::json::array limits;
+  for (const auto& limit : one_or_many(value)) {
+    auto& setting = limits.emplace_back(json_of(limit, where, ctx.in.out));
+    if (const auto* key = limit.find("key"); key != nullptr && setting.is_object())
+      setting.get_object()["key"] = limit_key_param(key->value.text);
+  }
+  return limits;
+}
+
+std::string limit_key_param(const std::string& key) {
+  if (key.starts_with("${") && key.ends_with('}'))
+    return key.substr(2, key.size() - 3);
+  return key.starts_with('$') ? key.substr(1) : key;
+}
+
+bool is_quiet_period(const node& value) {
+  return value.kind == node_kind::scalar || value.kind == node_kind::map;
+}
+
+boost::json::value read_quiet_period(const node& value, const path& where,
+                                     const form_context& ctx) {
+  auto setting = json_of(value, where, ctx.in.out);
+  if (setting.is_object())
+    return setting;
+  return boost::json::object{{"duration", std::move(setting)}};
+}
+
+void warn_about_tag_references(const node& tags, const path& where, report& out) {
+  for (const auto& tag : tags.items) {
+    const auto* name = tag.find("name");
+    const auto& text = name != nullptr ? name->value.text : tag.text;
+    if (const auto references = params::references_in(text); !references.empty())
+      out.hint(tag.at, where,
+               "a tag is not evaluated, so all runs share the tag " + quoted(text)
+                 + "; for one limit per value, write limits: {name: NAME, key: "
+                 + shortened(references.front()) + ", concurrency: 1} in the strict format");
+  }
+}
+
+} // namespace tutti::dsl

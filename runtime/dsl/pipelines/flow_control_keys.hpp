@@ -1,0 +1,21 @@
+#pragma once
+
+#include "runtime/dsl/short_forms.hpp"
+
+/// The keys `limits` of a job and `quiet_period` of a workflow.
+namespace tutti::dsl {
+
+bool is_limits_setting(const node& value);
+boost::json::value read_limits_setting(const node& value, const path& where,
+                                       const form_context& ctx);
+
+/// The param that `customer`, `$customer` or `${customer}` names.
+std::string limit_key_param(const std::string& key);
+
+bool is_quiet_period(const node& value);
+boost::json::value read_quiet_period(const node& value, const path& where, const form_context& ctx);
+
+/// Warns about each of the tags of a job that has a reference.
+void warn_about_tag_references(const node& tags, const path& where, report& out);
+
+} // namespace tutti::dsl

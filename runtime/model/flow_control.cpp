@@ -1,0 +1,110 @@
+#include "runtime/model/flow_control.hpp"
+
+#include "runtime/model/durations.hpp"
+#include "runtime/model/signals/input_mapping.hpp"
+#include "runtime/model/signals/signal_keys.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <map>
+
+namespace tutti::model {
+
+namespace {
+
+constexpr std::int64_t quiet_period_max_ms = 7LL * 86'400'000;
+
+std::int64_t quiet_period_ms(const parsable_long& value) {
+  const auto* text = std::get_if<std::string>(&value.v);
+  const auto ms = whole_duration_ms(text != nullptr ? *text : written(value)).value_or(0);
+  return ms >= 1000 && ms <= quiet_period_max_ms ? ms : 0;
+}
+
+bool is_limit_name(std::string_view name) {
+  return !name.empty() && name.size() <= 128 && std::ranges::all_of(name, [](unsigned char byte) {
+    return std::isalnum(byte) != 0 || byte == '_' || byte == '-' || byte == '.';
+  });
+}
+
+std::optional<std::string> step_limit_violation(const step_limit& limit) {
+  if (!is_limit_name(limit.name))
+    return "each limit needs a name of up to 128 letters, digits, '_', '-' and '.'; for one limit "
+           "per value of a parameter, add key: PARAMETER";
+  const auto subject = "the limit [" + limit.name + "] ";
+  if (limit.key && !is_limit_name(*limit.key))
+    return subject
+           + "needs the name of a parameter as its key, such as key: customer; to combine values "
+             "or use an output, define a parameter of the step";
+  if (!limit.concurrency && !limit.per_minute)
+    return subject + "needs concurrency, per_minute or both";
+  for (const auto number : {limit.concurrency.value_or(1), limit.per_minute.value_or(1)})
+    if (number < 1 || number > 1'000'000)
+      return subject + "needs numbers from 1 to 1000000";
+  return std::nullopt;
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
+void collect_step_limits(const std::vector<step>& steps, std::vector<step_limit>& all) {
+  for (const auto& one : steps) {
+    if (one.limits)
+      all.insert(all.end(), one.limits->begin(), one.limits->end());
+    if (one.steps)
+      collect_step_limits(*one.steps, all);
+  }
+}
+
+} // namespace
+
+std::int64_t quiet_period::duration_ms() const {
+  return duration ? quiet_period_ms(*duration) : 0;
+}
+
+std::int64_t quiet_period::max_wait_ms() const {
+  return max_wait ? quiet_period_ms(*max_wait) : std::min(10 * duration_ms(), quiet_period_max_ms);
+}
+
+std::optional<std::string> limits_violation(const step& definition) {
+  if (!definition.limits)
+    return std::nullopt;
+  const auto& limits = *definition.limits;
+  if (limits.size() > 8)
+    return "a step may have at most 8 limits";
+  for (const auto& limit : limits) {
+    if (auto violation = step_limit_violation(limit))
+      return violation;
+    if (std::ranges::count(limits, limit.name, &step_limit::name) > 1)
+      return "the limit [" + limit.name + "] is listed twice; rename one of them";
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> limits_conflict(const workflow& definition) {
+  std::vector<step_limit> all;
+  collect_step_limits(definition.steps, all);
+  std::map<std::string, step_limit> first;
+  for (auto& limit : all) {
+    if (limit.key)
+      limit.key->clear();
+    if (first.try_emplace(limit.name, limit).first->second != limit)
+      return "steps declare the limit [" + limit.name
+             + "] differently; give them the same numbers and all or none a key, or use two names";
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> quiet_period_violation(const workflow& definition) {
+  const auto& period = definition.quiet_period;
+  if (!period)
+    return std::nullopt;
+  if (period->duration_ms() == 0)
+    return "needs a duration from 1 second to 7 days, such as 5m";
+  if (period->max_wait_ms() < period->duration_ms())
+    return "needs a max_wait between its duration and 7 days";
+  const auto& triggers = definition.signal_triggers;
+  if (!triggers || triggers->empty() || !std::ranges::all_of(*triggers, has_keys))
+    return "requires that each signal trigger merges its events; write start_on: {SIGNAL: {day: "
+           "$day}} for one run per key, or start_on: {SIGNAL: all}";
+  return std::nullopt;
+}
+
+} // namespace tutti::model

@@ -1,0 +1,55 @@
+#pragma once
+
+#include "runtime/model/kept_form.hpp"
+
+#include <optional>
+#include <string>
+
+/// The settings that delay starts. Stored: append only. Protocol 6.
+namespace tutti::model {
+
+struct step;
+struct workflow;
+
+/// An entry of the field `limits` of a step.
+struct step_limit {
+  std::string name{};               ///< the steps of a project with the same name share the limit
+  std::optional<std::string> key{}; ///< a param; the limit applies to each of its values
+  std::optional<std::int64_t> concurrency{};
+  std::optional<std::int64_t> per_minute{};
+
+  bool operator==(const step_limit&) const = default;
+
+  template <class Self = step_limit>
+  static constexpr auto fields() {
+    return field_list(field(1, "name", &Self::name), field(2, "key", &Self::key),
+                      field(3, "concurrency", &Self::concurrency),
+                      field(4, "per_minute", &Self::per_minute));
+  }
+};
+
+/// How long a key of `start_on` waits for further events.
+struct quiet_period {
+  std::optional<parsable_long> duration{};
+  std::optional<parsable_long> max_wait{}; ///< after the first event; default: ten durations
+
+  /// Both are 0 if the value is invalid.
+  std::int64_t duration_ms() const;
+  std::int64_t max_wait_ms() const;
+
+  bool operator==(const quiet_period&) const = default;
+
+  template <class Self = quiet_period>
+  static constexpr auto fields() {
+    return field_list(field(1, "duration", &Self::duration), field(2, "max_wait", &Self::max_wait));
+  }
+};
+
+std::optional<std::string> limits_violation(const step& definition);
+
+/// Steps with the same limit must agree on its numbers, and on whether it has a key.
+std::optional<std::string> limits_conflict(const workflow& definition);
+
+std::optional<std::string> quiet_period_violation(const workflow& definition);
+
+} // namespace tutti::model
