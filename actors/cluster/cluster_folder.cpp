@@ -162,6 +162,9 @@ result<cluster_seat> join(const config::node_options& options, const std::string
   out.certificate = got->identity.own.certificate;
   out.key = got->identity.own.key;
   out.authority = got->identity.authority;
+  out.authority_generation = got->answer.authority_generation;
+  out.cross_chain = got->identity.cross_chain;
+  out.pinned = got->identity.pinned;
   out.members = got->answer.members;
   out.protocol = got->answer.protocol;
   out.settings = got->answer.settings;
@@ -240,7 +243,17 @@ status save_seat(const std::filesystem::path& data, const cluster_seat& what) {
 std::optional<link::node_identity> identity_of(const cluster_seat& what) {
   if (what.certificate.empty())
     return std::nullopt;
-  return link::node_identity{{what.certificate, what.key}, what.authority};
+  return link::node_identity{
+    {what.certificate, what.key}, what.authority, what.cross_chain, what.pinned};
+}
+
+bool is_same_cluster(const cluster_seat& first, const cluster_seat& second) {
+  const auto succeeds = [](const cluster_seat& newer, const cluster_seat& older) {
+    return !older.authority.empty() && newer.cross_chain.find(older.authority) != std::string::npos;
+  };
+  return first.cluster == second.cluster && first.shards == second.shards
+         && (first.authority == second.authority || succeeds(first, second)
+             || succeeds(second, first));
 }
 
 error removed_seat(const std::string& data, const cluster_seat& seat) {

@@ -47,6 +47,10 @@ struct cluster_seat {
   bool login_required = false;
   std::string settings{}; ///< from the response to its join; the file `settings` supersedes them
   std::string listen{}; ///< where its links listen; empty: at `address`
+  std::uint64_t authority_generation = 0;
+  /// As in `link::node_identity`.
+  std::string cross_chain{};
+  std::vector<std::string> pinned{};
 
   bool operator==(const cluster_seat&) const = default;
 
@@ -63,7 +67,10 @@ struct cluster_seat {
       model::field(12, "members_count", &self::members_count),
       model::field(13, "protocol", &self::protocol), model::field(14, "removed", &self::removed),
       model::field(15, "login_required", &self::login_required),
-      model::field(270, "listen", &self::listen), model::field(1000, "settings", &self::settings));
+      model::field(270, "listen", &self::listen), model::field(1000, "settings", &self::settings),
+      model::field(1020, "authority_generation", &self::authority_generation),
+      model::field(1021, "cross_chain", &self::cross_chain),
+      model::field(1022, "pinned", &self::pinned));
   }
 };
 
@@ -91,6 +98,9 @@ status save_seat(const std::filesystem::path& data, const cluster_seat& what);
 
 /// What this node shows to others; none where links are in the clear.
 std::optional<link::node_identity> identity_of(const cluster_seat& what);
+
+/// Whether both have the same CA, or one has a successor of the other's.
+bool is_same_cluster(const cluster_seat& first, const cluster_seat& second);
 
 /// Why a node that was removed does not start on its folder `data`.
 error removed_seat(const std::string& data, const cluster_seat& seat);

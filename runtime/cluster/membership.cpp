@@ -4,6 +4,7 @@
 #include "runtime/cluster/newcomer.hpp"
 #include "runtime/cluster/protocol.hpp"
 #include "runtime/cluster/replica_groups.hpp"
+#include "runtime/cluster/rotation.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <algorithm>
@@ -160,10 +161,11 @@ public:
     fresh.mode = known->second.mode;
     fresh.joined_ms = known->second.joined_ms;
     fresh.group = known->second.group;
+    fresh.certificates = known->second.certificates;
     membership_change change{{}, fresh.node};
     if (fresh != known->second)
       change.rows.push_back(row_of(fresh));
-    raise_protocol(change, fresh);
+    update_cluster(change, fresh, *now_.cluster);
     return change;
   }
 
@@ -192,7 +194,10 @@ public:
     if (x.replicas > 0)
       return refused(named(x.node) + " still has " + std::to_string(x.replicas) + " replicas");
     membership_change change{{{node_key(x.node), {}}}, x.node};
-    raise_protocol(change, {});
+    auto cluster = *now_.cluster;
+    if (!cluster.authority_key.empty())
+      cluster.retired_node = x.node;
+    update_cluster(change, {}, std::move(cluster));
     return change;
   }
 
@@ -221,6 +226,16 @@ public:
     if (changed != *now_.cluster)
       change.rows.push_back(row_of(changed));
     return change;
+  }
+
+  result<membership_change> operator()(const rotate_authority& x) const {
+    const auto rotated = TUTTI_TRY(rotated_cluster(now_, x, time_));
+    return rotated == *now_.cluster ? membership_change{} : membership_change{{row_of(rotated)}};
+  }
+
+  result<membership_change> operator()(const record_certificates& x) const {
+    const auto node = TUTTI_TRY(with_certificates(now_, x));
+    return node == now_.nodes.at(x.node) ? membership_change{} : membership_change{{row_of(node)}};
   }
 
 private:
@@ -269,8 +284,10 @@ private:
     return unit{};
   }
 
+  /// Adds the row of `cluster`, with the protocol that all members speak, if it has changed.
   /// Records of a new form may be written only when nobody is left who cannot read them.
-  void raise_protocol(membership_change& change, const node_record& fresh) const {
+  void update_cluster(membership_change& change, const node_record& fresh,
+                      cluster_record cluster) const {
     auto most = std::numeric_limits<std::uint64_t>::max();
     for (auto& [node, x] : now_.nodes)
       if (fresh.node == node)
@@ -278,11 +295,10 @@ private:
       else if (node != change.node || fresh.node != 0)
         most = std::min(most, x.protocol_max);
     most = std::max(most, protocol_floor(fresh));
-    if (most == std::numeric_limits<std::uint64_t>::max() || most <= now_.cluster->protocol)
-      return;
-    auto raised = *now_.cluster;
-    raised.protocol = most;
-    change.rows.push_back(row_of(raised));
+    if (most != std::numeric_limits<std::uint64_t>::max())
+      cluster.protocol = std::max(cluster.protocol, most);
+    if (cluster != *now_.cluster)
+      change.rows.push_back(row_of(cluster));
   }
 
   const membership& now_;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/base/error.hpp"
+#include "runtime/cluster/authority.hpp"
 #include "runtime/cluster/placement.hpp"
 #include "runtime/model/fields.hpp"
 
@@ -26,6 +27,9 @@ struct cluster_record {
   /// As in `placement_rules`. 0 in clusters that began before this was kept here.
   std::uint64_t replicas = 0;
   std::int64_t dead_after_ms = 0;
+  authority_history authorities{};
+  /// The member that was removed last, if its disk may hold the key of the current CA.
+  node_no retired_node = 0;
 
   bool operator==(const cluster_record&) const = default;
 
@@ -38,7 +42,9 @@ struct cluster_record {
                       model::field(5, "authority_certificate", &self::authority_certificate),
                       model::field(6, "authority_key", &self::authority_key),
                       model::field(7, "replicas", &self::replicas),
-                      model::field(8, "dead_after_ms", &self::dead_after_ms));
+                      model::field(8, "dead_after_ms", &self::dead_after_ms),
+                      model::field(1020, "authorities", &self::authorities),
+                      model::field(1021, "retired_node", &self::retired_node));
   }
 };
 
@@ -55,6 +61,7 @@ struct node_record {
   std::string version;         ///< of its program
   bool login_required = false; ///< at its API
   std::uint64_t group = 0;     ///< its replica group; `decide` assigns it
+  std::vector<member_certificate> certificates{}; ///< see `record_certificates`
 
   bool operator==(const node_record&) const = default;
 
@@ -68,7 +75,8 @@ struct node_record {
       model::field(8, "protocol_max", &self::protocol_max),
       model::field(9, "version", &self::version),
       model::field(10, "login_required", &self::login_required),
-      model::field(270, "group", &self::group));
+      model::field(270, "group", &self::group),
+      model::field(1020, "certificates", &self::certificates));
   }
 };
 
@@ -205,11 +213,39 @@ struct set_cluster {
   }
 };
 
+/// Replaces the CA, unless it has reached `generation` already.
+struct rotate_authority {
+  std::uint64_t generation = 0;
+  std::string certificate{};
+  std::string key{};
+  former_authority replaced{};
+
+  template <class self = rotate_authority>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "generation", &self::generation),
+                      model::field(2, "certificate", &self::certificate),
+                      model::field(3, "key", &self::key),
+                      model::field(4, "replaced", &self::replaced));
+  }
+};
+
+/// A member names the certificate on its disk, and the one that it is about to store, if any.
+struct record_certificates {
+  node_no node = 0;
+  std::vector<member_certificate> certificates{};
+
+  template <class self = record_certificates>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "node", &self::node),
+                      model::field(2, "certificates", &self::certificates));
+  }
+};
+
 // Sent: append alternatives only. Older nodes know none behind `show_members`
 // (`engine::protocol_of`).
 using membership_command
   = std::variant<found_cluster, make_token, revoke_token, join_node, announce_node, set_mode,
-                 forget_node, show_members, set_cluster>;
+                 forget_node, show_members, set_cluster, rotate_authority, record_certificates>;
 
 /// A row by key; none erases it.
 struct membership_row {

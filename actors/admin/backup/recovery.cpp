@@ -30,7 +30,7 @@ struct survivor_group {
 
 result<survivor_group> open_survivors(const std::vector<std::filesystem::path>& paths) {
   survivor_group group;
-  std::string identity;
+  std::optional<actors::cluster_seat> previous;
   for (const auto& path : paths) {
     auto node = TUTTI_TRY(open_stopped_node(path));
     const auto seat = model::decode<actors::cluster_seat>(small_file_content(path / "cluster"));
@@ -38,11 +38,10 @@ result<survivor_group> open_survivors(const std::vector<std::filesystem::path>& 
       return bad_request(fmt::format("{} is not the data directory of a cluster member: {} is "
                                      "missing or damaged",
                                      path.native(), (path / "cluster").native()));
-    const auto own = fmt::format("{} {} {}", seat->cluster, node.shards, seat->authority);
-    if (!identity.empty() && identity != own)
+    if (previous && !actors::is_same_cluster(*previous, *seat))
       return bad_request(fmt::format("{} and {} belong to different clusters",
                                      paths.front().native(), path.native()));
-    identity = own;
+    previous = *seat;
     group.login_required = group.login_required || seat->login_required
                            || small_file_content(path / "login").starts_with("required");
     group.nodes.push_back(std::move(node));

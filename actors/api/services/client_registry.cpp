@@ -15,28 +15,23 @@ namespace tutti::actors {
 namespace {
 
 constexpr auto clients_table = "clients";
-constexpr auto authority_table = "client-authority";
-constexpr auto authority_name = "tutti-services";
 constexpr std::size_t clients_max = 1000;
-constexpr std::int64_t clock_skew_s = 86'400;
-constexpr std::int64_t authority_life_s = std::int64_t{30} * 365 * 86'400;
+/// For processes that share a credential file, and renew it separately.
+constexpr std::size_t spare_pins_per_client = 32;
 
-link::validity from_now(std::int64_t now, std::int64_t seconds) {
-  return {now / ms_per_s - clock_skew_s, now / ms_per_s + seconds};
-}
-
-std::string pod_join_secret(const link::credential& authority, const std::string& client_id) {
-  return client_id + "." + blobs::sha256_hex(auth::hmac_sha256(authority.key, client_id));
+std::string pod_join_secret(const std::string& key, const std::string& client_id) {
+  return client_id + "." + blobs::sha256_hex(auth::hmac_sha256(key, client_id));
 }
 
 } // namespace
 
 result<std::string> client_registry::make_token(client_record& wanted) const {
-  const auto signer = authority(wanted.create_time);
+  const auto authority = TUTTI_TRY(open_client_authority(*records_, wanted.create_time));
+  const auto [generation, named] = authority.shown_by_all(wanted.create_time);
+  wanted.authority_generation = generation;
   const auto secret = link::make_secret();
-  if (!signer || !secret)
-    return signer ? secret.error() : signer.error();
-  const auto fingerprint = link::fingerprint_of(signer->certificate);
+  TUTTI_TRY(secret);
+  const auto fingerprint = link::fingerprint_of(named);
   const auto digest = link::digest_of(*secret);
   if (!fingerprint || !digest)
     return fingerprint ? digest.error() : fingerprint.error();
@@ -44,7 +39,8 @@ result<std::string> client_registry::make_token(client_record& wanted) const {
   std::vector<engine::record_change> changes;
   for (const auto& x : all)
     if (!x.for_executors
-        && std::max(x.token_end, x.certificate_end) + clock_skew_s * ms_per_s < wanted.create_time
+        && std::max(x.token_end, x.certificate_end) + client_clock_skew_s * ms_per_s
+             < wanted.create_time
         && changes.size() + 1 < engine::record_changes_max)
       changes.push_back({clients_table, x.id});
   if (all.size() - changes.size() >= clients_max)
@@ -106,28 +102,35 @@ result<std::string> client_registry::enrol_executor(const std::string& secret,
   if (!found || !found->record.for_executors)
     return error{ec::unauthorized, "the token is revoked, has expired or is not for executors; "
                                    "create one with 'tutti executor token'"};
-  const auto signer = TUTTI_TRY(authority(now));
-  return link::issue(signer, key_request, {authority_name, 0, found->record.id},
-                     from_now(now, authority_life_s));
+  const auto authority = TUTTI_TRY(open_client_authority(*records_, now));
+  return link::issue(authority.signer, key_request, {client_authority_name, 0, found->record.id},
+                     client_validity(now, client_authority_life_s));
 }
 
 result<std::string> client_registry::make_pod_token(const std::string& grant,
                                                     std::int64_t now) const {
-  const auto signer = TUTTI_TRY(authority(now));
-  const auto fingerprint = TUTTI_TRY(link::fingerprint_of(signer.certificate));
-  return pod_token_text({{pod_join_secret(signer, pod_client_id(grant)), fingerprint}, grant});
+  const auto authority = TUTTI_TRY(open_client_authority(*records_, now));
+  const auto fingerprint = TUTTI_TRY(link::fingerprint_of(authority.shown_by_all(now).second));
+  const auto secret = pod_join_secret(authority.signer.key, pod_client_id(grant));
+  return pod_token_text({{secret, fingerprint}, grant});
 }
 
 /// Each connection checks that the attempt still runs, so the certificate need not expire.
 result<std::string> client_registry::enrol_pod(const std::string& secret,
                                                const std::string& key_request,
                                                std::int64_t now) const {
-  const auto signer = TUTTI_TRY(authority(now));
+  const auto authority = TUTTI_TRY(open_client_authority(*records_, now));
   const auto client_id = secret.substr(0, secret.find('.'));
-  if (!link::same_secret(secret, pod_join_secret(signer, client_id)))
-    return error{ec::unauthorized, "the token of the pod was not issued by this cluster"};
-  return link::issue(signer, key_request, {authority_name, 0, client_id},
-                     from_now(now, authority_life_s));
+  const auto is_from_overlap = [&](const cluster::former_authority& former) {
+    return now < former.accepted_until_ms && !former.key.empty()
+           && link::same_secret(secret, pod_join_secret(former.key, client_id));
+  };
+  if (!link::same_secret(secret, pod_join_secret(authority.signer.key, client_id))
+      && std::ranges::none_of(authority.history.former, is_from_overlap))
+    return error{ec::unauthorized, "the token of the pod was not issued by this cluster, or its "
+                                   "CA has been replaced since"};
+  return link::issue(authority.signer, key_request, {client_authority_name, 0, client_id},
+                     client_validity(now, client_authority_life_s));
 }
 
 status client_registry::check_executor(const std::string& id) const {
@@ -143,7 +146,9 @@ status client_registry::check_executor(const std::string& id) const {
 result<std::string> client_registry::renew(const std::string& id, const std::string& key_request,
                                            std::int64_t now) const {
   auto found = TUTTI_TRY(find(id));
-  return certify(std::move(found), key_request, now);
+  const auto authority = TUTTI_TRY(open_client_authority(*records_, now));
+  const auto certificate = TUTTI_TRY(certify(std::move(found), key_request, now));
+  return certificate + authority.shown_by_all(now).second;
 }
 
 result<access::identity> client_registry::identify(const std::string& id) const {
@@ -157,16 +162,18 @@ result<access::identity> client_registry::identify(const std::string& id) const 
                           .credential = id};
 }
 
-result<link::node_identity> client_registry::identity_of_node(std::uint64_t node,
-                                                              std::int64_t now) const {
-  const auto signer = authority(now);
-  const auto key = link::make_key_request();
-  if (!signer || !key)
-    return signer ? key.error() : signer.error();
-  // The key stays in the memory of this process, so the certificate needs no renewal.
-  const auto made = TUTTI_TRY(
-    link::issue(*signer, key->request, {authority_name, node}, from_now(now, authority_life_s)));
-  return link::node_identity{{made, key->key}, signer->certificate};
+result<client_trust> client_registry::trust(const std::vector<client_certificate>& connected,
+                                            std::int64_t now) const {
+  client_trust current;
+  current.authority = TUTTI_TRY(open_client_authority(*records_, now));
+  current.pins = TUTTI_TRY(records_->table(client_pins_table));
+  if (auto changes = current.pin_connected(connected, now); !changes.empty()) {
+    // The next call tries again, and the new CA must not wait for that.
+    if (const auto written = records_->write_and_wait(std::move(changes)); !written)
+      log::warning("client-certificates-not-pinned", {{"why", written.error().message}});
+    current.pins = TUTTI_TRY(records_->table(client_pins_table));
+  }
+  return current;
 }
 
 result<client_registry::versioned> client_registry::find(const std::string& id) const {
@@ -192,36 +199,19 @@ result<client_registry::versioned> client_registry::find_token(const std::string
   return found;
 }
 
-/// Whoever needs it first makes it.
-result<link::credential> client_registry::authority(std::int64_t now) const {
-  auto table = records_->table(authority_table);
-  if (table && (*table)->empty()) {
-    const auto made
-      = TUTTI_TRY(link::make_authority(authority_name, from_now(now, authority_life_s)));
-    const auto ok = records_->write_and_wait({{authority_table, "certificate", made.certificate, 0},
-                                              {authority_table, "key", made.key, 0}});
-    if (!ok && ok.error().code != ec::conflict)
-      return ok.error();
-    table = records_->table(authority_table);
-  }
-  TUTTI_TRY(table);
-  if (!(*table)->contains("certificate") || !(*table)->contains("key"))
-    return error{ec::unavailable,
-                 "the certificate authority for services is being created; try again"};
-  return link::credential{(*table)->at("certificate").value, (*table)->at("key").value};
-}
-
 result<std::string> client_registry::certify(versioned client, const std::string& key_request,
                                              std::int64_t now) const {
-  const auto signer = TUTTI_TRY(authority(now));
+  const auto current = TUTTI_TRY(trust({}, now));
   auto& record = client.record;
-  auto made = link::issue(signer, key_request, {authority_name, 0, record.id},
-                          from_now(now, record.certificate_ms / ms_per_s));
+  auto made = link::issue(current.authority.signer, key_request, {client_authority_name, 0, record.id},
+                          client_validity(now, record.certificate_ms / ms_per_s));
   TUTTI_TRY(made);
   record.certificate_end = now + record.certificate_ms;
+  const auto issued = TUTTI_TRY(current.describe(*made));
+  auto changes = current.pin_issued(issued, 2 * record.uses.size() + spare_pins_per_client, now);
   // The version keeps this write from undoing a revocation or another use of the token.
-  const auto ok
-    = records_->write_and_wait({{clients_table, record.id, model::encode(record), client.version}});
+  changes.push_back({clients_table, record.id, model::encode(record), client.version});
+  const auto ok = records_->write_and_wait(std::move(changes));
   if (!ok)
     return error{ec::unavailable, ok.error().message};
   log::info("client-certified", {{"client", record.id}, {"name", record.name}});

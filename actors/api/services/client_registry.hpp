@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/transport/peer/trust.hpp"
+#include "actors/api/services/client_pins.hpp"
 #include "runtime/access/identity.hpp"
 #include "runtime/model/fields.hpp"
 
@@ -10,8 +10,6 @@
 #include <vector>
 
 namespace tutti::actors {
-
-class record_store;
 
 /// A token for a service, and with it all certificates that descend from it. Stored under its id:
 /// append members only. Times are ms since the epoch.
@@ -29,6 +27,7 @@ struct client_record {
   std::int64_t certificate_end = 0; ///< of the newest one
   /// For executors: it has any number of uses, and `token_end` 0 means that it does not expire.
   bool for_executors = false;
+  std::uint64_t authority_generation = 0; ///< of the CA that the token names
 
   template <class self = client_record>
   static constexpr auto fields() {
@@ -40,12 +39,12 @@ struct client_record {
                       field(7, "uses_max", &self::uses_max), field(8, "uses", &self::uses),
                       field(9, "certificate_ms", &self::certificate_ms),
                       field(10, "certificate_end", &self::certificate_end),
-                      field(250, "for_executors", &self::for_executors));
+                      field(250, "for_executors", &self::for_executors),
+                      field(1020, "authority_generation", &self::authority_generation));
   }
 };
 
-/// The services that may connect, and the authority that signs their certificates. That is not the
-/// authority of the members, so no node of any release takes a service for a member.
+/// The services, executors and pods that may connect.
 /// Calls may wait for the disk and for other nodes.
 class client_registry {
 public:
@@ -73,15 +72,16 @@ public:
   /// `ec::unauthorized` unless the id is that of a token for executors.
   status check_executor(const std::string& id) const;
 
-  /// A certificate for a service that has shown a valid one.
+  /// A certificate for a service that has shown a valid one, followed by that of the CA.
   result<std::string> renew(const std::string& id, const std::string& key_request,
                             std::int64_t now) const;
 
   /// `ec::unauthorized` once it is revoked.
   result<access::identity> identify(const std::string& id) const;
 
-  /// What a node shows to services.
-  result<link::node_identity> identity_of_node(std::uint64_t node, std::int64_t now) const;
+  /// Reads the CA and the pins, and pins those of the connected certificates that need it.
+  result<client_trust> trust(const std::vector<client_certificate>& connected,
+                             std::int64_t now) const;
 
 private:
   struct versioned {
@@ -93,7 +93,6 @@ private:
   result<versioned> find_token(const std::string& secret, std::int64_t now) const;
   result<std::string> enrol_pod(const std::string& secret, const std::string& key_request,
                                 std::int64_t now) const;
-  result<link::credential> authority(std::int64_t now) const;
   result<std::string> certify(versioned client, const std::string& key_request,
                               std::int64_t now) const;
 

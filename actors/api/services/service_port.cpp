@@ -1,5 +1,6 @@
 #include "actors/api/services/service_port.hpp"
 
+#include "actors/executors/pool/store_calls.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/http/reply.hpp"
 #include "actors/http/target.hpp"
@@ -25,6 +26,7 @@ struct served_link final : http::connection {
   link::link_no number = 0;
   std::string client_id;
   std::string address;
+  client_certificate certificate;
   std::map<std::uint64_t, std::weak_ptr<http::reply_token>> open;
   std::weak_ptr<http::reply_token> renewal;
 
@@ -58,6 +60,21 @@ void abandon(const std::weak_ptr<http::reply_token>& request) {
     token->set_gone();
 }
 
+/// The key stays in the memory of this process, so the certificate needs no renewal.
+result<link::node_identity> port_identity(const client_authority& authority, std::uint64_t node,
+                                          std::int64_t now) {
+  const auto key = TUTTI_TRY(link::make_key_request());
+  const auto certificate
+    = TUTTI_TRY(link::issue(authority.signer, key.request, {client_authority_name, node},
+                            client_validity(now, client_authority_life_s)));
+  link::node_identity identity{{certificate, key.key},
+                               authority.signer.certificate,
+                               cluster::cross_chain_of(authority.history)};
+  for (const auto& former : authority.history.former)
+    identity.former_authorities.push_back(former.certificate);
+  return identity;
+}
+
 class listening_port final : public service_port {
 public:
   explicit listening_port(service_port_deps deps)
@@ -82,26 +99,69 @@ public:
     const auto where = TUTTI_TRY(config::read_endpoint(deps_.listen));
     auto ok = hub_.listen(where.host, static_cast<std::uint16_t>(where.port), deps_.links_max);
     if (ok)
-      get_identity(std::chrono::milliseconds{25});
+      refresh_trust(std::chrono::milliseconds{25});
     return ok;
   }
 
 private:
-  /// Repeats until shard 0 has a leader, and all members are of a release that keeps records.
-  void get_identity(std::chrono::milliseconds pause) {
-    static constexpr std::chrono::milliseconds pause_max{3200};
-    deps_.in_background(
-      [this, pause, box = box_, clients = deps_.clients, node = deps_.node, now = deps_.now()] {
-        box->post([this, pause, made = clients.identity_of_node(node, now)] {
-          const auto ok = made ? hub_.set_identity(*made) : status{made.error()};
-          if (ok)
-            return log::info(deps_.executors ? "executors-welcome" : "services-welcome",
-                             {{"listen", deps_.listen}});
-          if (2 * pause == pause_max)
-            log::warning("services-must-wait", {{"why", ok.error().message}});
-          hub_.after(pause, [this, pause] { get_identity(std::min(2 * pause, pause_max)); });
-        });
+  /// Follows the CA and the pins. `backoff` applies until the first success, which needs a leader
+  /// of shard 0.
+  void refresh_trust(std::chrono::milliseconds backoff) {
+    std::vector<client_certificate> connected;
+    for (const auto& [number, x] : links_)
+      connected.push_back(x->certificate);
+    deps_.in_background([this, backoff, connected = std::move(connected), box = box_,
+                         clients = deps_.clients, now = deps_.now()] {
+      box->post([this, backoff, read = clients.trust(connected, now)] {
+        static constexpr std::chrono::milliseconds backoff_max{3200};
+        const auto used = read ? use_trust(*read) : status{read.error()};
+        is_trust_current_ = used.has_value();
+        if (!trust_ && 2 * backoff == backoff_max)
+          log::warning("services-must-wait", {{"why", used.error().message}});
+        hub_.after(trust_ ? client_authority_poll : backoff,
+                   [this, backoff] { refresh_trust(std::min(2 * backoff, backoff_max)); });
       });
+    });
+  }
+
+  status use_trust(const client_trust& current) {
+    if (!trust_ || trust_->authority.version != current.authority.version) {
+      const auto identity = TUTTI_TRY(port_identity(current.authority, deps_.node, deps_.now()));
+      TUTTI_TRY(hub_.set_identity(identity));
+      log::info(deps_.executors ? "executors-welcome" : "services-welcome",
+                {{"listen", deps_.listen}});
+    }
+    trust_ = current;
+    return unit{};
+  }
+
+  /// The client gives up, so a port whose pins may be out of date only closes the connection.
+  void reject_certificate(link::link_no number, const std::string& address) {
+    const std::string message
+      = deps_.executors ? "the CA of this executor's certificate has been replaced; restart it"
+                        : "the CA of this certificate has been replaced; create a new token with "
+                          "'tutti client token'";
+    log::warning("client-certificate-rejected", {{"address", address}, {"why", message}});
+    if (is_trust_current_ && !deps_.executors) {
+      // A service reads only responses to its requests.
+      rejected_[number] = message;
+      return hub_.after(client_authority_poll,
+                        [this, number, message] { hub_.close(number, message); });
+    }
+    if (is_trust_current_)
+      hub_.send(number, link::service_word::store_reply,
+                model::encode(store_reply{.code = ec::unauthorized, .message = message}));
+    hub_.close(number, message);
+  }
+
+  void reject_request(link::link_no number, std::string_view payload) {
+    const auto request = model::decode<link::service_request>(payload);
+    if (!request || !rejected_.contains(number))
+      return;
+    served_link from;
+    from.hub = &hub_;
+    from.number = number;
+    from.answer(request->number, http::to_response({ec::unauthorized, rejected_.at(number)}));
   }
 
   void on_join(link::link_no from, const link::join_request& asked) {
@@ -121,12 +181,19 @@ private:
         answer.refused = made.error().message;
         answer.try_later = made.error().code == ec::unavailable;
       }
-      box->post([this, from, answer] { hub_.answer_join(from, answer); });
+      box->post([this, from, answer, now]() mutable {
+        answer.authority = trust_->authority.shown_by_all(now).second;
+        hub_.answer_join(from, answer);
+      });
     });
   }
 
   void on_up(link::link_no number, const std::string& client_id, const std::string& address) {
+    const auto certificate = trust_->describe(hub_.peer_certificate(number));
+    if (!certificate || !trust_->admits(*certificate, deps_.now()))
+      return reject_certificate(number, address);
     auto made = std::make_shared<served_link>();
+    made->certificate = *certificate;
     made->hub = &hub_;
     made->number = number;
     made->client_id = client_id;
@@ -180,6 +247,7 @@ private:
 
   void on_down(link::link_no number, const std::string& why) {
     log::debug("service-link-ended", {{"why", why}});
+    rejected_.erase(number);
     if (deps_.executors)
       deps_.executors->on_down(number);
     if (const auto gone = links_.extract(number))
@@ -188,6 +256,8 @@ private:
   }
 
   void on_frame(link::link_no number, link::service_word kind, std::string_view payload) {
+    if (!links_.contains(number))
+      return reject_request(number, payload);
     if (deps_.executors)
       return deps_.executors->on_frame(number, kind, payload);
     const auto& from = links_.at(number);
@@ -264,6 +334,9 @@ private:
   std::shared_ptr<http::mailbox> box_
     = std::make_shared<http::mailbox>([this] { hub_.post([this] { box_->run(); }); });
   std::map<link::link_no, std::shared_ptr<served_link>> links_;
+  std::map<link::link_no, std::string> rejected_; ///< with the reason; not in `links_`
+  std::optional<client_trust> trust_;             ///< set before the first connection
+  bool is_trust_current_ = false;
   bool watching_ = false;
   link::service_hub hub_;
 };

@@ -5,6 +5,7 @@
 #include "runtime/base/log.hpp"
 #include "runtime/base/units.hpp"
 #include "runtime/cluster/newcomer.hpp"
+#include "runtime/cluster/rotation.hpp"
 
 #include <caf/send.hpp>
 
@@ -169,6 +170,8 @@ void cluster_part::on_members(const engine::cluster_changed& members, bool first
   links_->set_members(std::move(addresses), fresh.whole.next_node);
   use_protocol(fresh.whole.protocol);
   care_->wake(fresh);
+  if (!fresh.whole.authority_certificate.empty())
+    host_->call_after(std::chrono::milliseconds{0}, [this] { check_certificate(); });
   wire::executor_actor executor;
   {
     const std::lock_guard guard{lock_};
@@ -284,6 +287,10 @@ void cluster_part::on_join(const link::join_request& asked, link::join_reply ans
       if (!certificate)
         return refuse(certificate.error());
       yes.certificate = std::move(*certificate);
+      yes.authority = made->whole.authority_certificate;
+      yes.authority_generation = made->whole.authorities.generation;
+      yes.cross_chain = cluster::cross_chain_of(made->whole.authorities);
+      yes.pinned = cluster::pinned_certificates(made->whole, made->nodes);
     }
     log::info("node-joined", {{"node", std::to_string(made->node)}});
     answer(std::move(yes));
@@ -292,13 +299,14 @@ void cluster_part::on_join(const link::join_request& asked, link::join_reply ans
 
 void cluster_part::make_token(std::int64_t valid_ms, std::int64_t uses, const std::string& caller,
                               std::function<void(result<std::string>)> done) {
-  if (seat_.authority.empty()) {
+  const auto identity = link_identity();
+  if (!identity) {
     done(error{ec::precondition_failed, "the connections of this cluster are not encrypted: nodes "
                                         "join without a token, with --insecure"});
     return;
   }
   auto secret = link::make_secret();
-  auto print = link::fingerprint_of(seat_.authority);
+  auto print = link::fingerprint_of(identity->authority);
   auto digest = secret ? link::digest_of(*secret) : secret;
   if (!secret || !print || !digest) {
     done(!secret ? secret.error() : !print ? print.error() : digest.error());

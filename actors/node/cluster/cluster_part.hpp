@@ -130,6 +130,12 @@ public:
 
   const cluster_seat& seat() const { return seat_; }
 
+  /// As far as this node has heard, without the key of the CA.
+  engine::cluster_changed known_members() const;
+
+  /// None where links are in the clear.
+  std::optional<link::node_identity> link_identity() const;
+
   using shell_listener = std::function<void(cluster::node_no, shard_word, std::string_view)>;
 
   /// Gets the frames of the admin shell, and must not wait. The one before is not called any more.
@@ -216,9 +222,12 @@ private:
   void keep_seat(std::function<void()> then = {});
   void use_protocol(std::uint64_t fresh);
   void watch_certificate();
-  void look_at_certificate();
-  void renew_certificate(std::int64_t left_s);
-  void take_certificate(const engine::cluster_changed& members);
+  void check_certificate();
+  using members_handler = std::function<status(const engine::cluster_changed&)>;
+  void ask_for_certificate(cluster::membership_command command, members_handler then);
+  void retry_certificate(const error& cause);
+  status renew_certificate(const engine::cluster_changed& members);
+  status install_identity(const link::node_identity& identity, std::uint64_t generation);
   cluster::node_record own_record() const;
   boost::json::object described(const std::vector<surveyed_node>& seen) const;
 
@@ -236,6 +245,10 @@ private:
   std::shared_ptr<job_broker> broker_;
   std::shared_ptr<pool_handle> pool_;
   std::shared_ptr<upload_router> uploads_;
+
+  /// A request or its backoff is under way. Only for the calls of `host_`, like the backoff.
+  bool is_certificate_busy_ = false;
+  std::chrono::milliseconds certificate_backoff_{};
 
   std::mutex shell_lock_;
   shell_listener shell_listener_;  ///< guarded by `shell_lock_`, also while it is called

@@ -228,7 +228,7 @@ boost::json::object cluster_part::described(const std::vector<surveyed_node>& se
     {"protocol", members.whole.protocol},
     {"replicas_wanted", health.replicas_wanted},
     {"settings", {{"replicas", rules.replicas}, {"dead_after_ms", rules.dead_after_ms}}},
-    {"encrypted", !seat_.authority.empty()},
+    {"encrypted", link_identity().has_value()},
     {"shards",
      {{"total", shards_},
       {"serving", shards.size()},

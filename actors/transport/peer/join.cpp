@@ -154,15 +154,6 @@ private:
   std::array<char, 16 * 1024> in_{};
 };
 
-result<std::string> pem_of(X509* x) {
-  bio_ptr out{BIO_new(BIO_s_mem())};
-  char* at = nullptr;
-  const auto size = PEM_write_bio_X509(out.get(), x) == 1 ? BIO_get_mem_data(out.get(), &at) : 0;
-  if (size <= 0)
-    return library_error("write a certificate");
-  return std::string{at, static_cast<std::size_t>(size)};
-}
-
 /// The authority that the other end shows, if it is the one that is wanted.
 result<std::string> look_for_authority(const std::string& address, const std::string& fingerprint,
                                        const newcomer& self, clock::time_point until) {
@@ -271,7 +262,12 @@ result<joined> join_cluster(const std::string& address, const join_token& token,
   auto answer = ask(there, address, request_of(self, token.secret));
   if (!answer)
     return answer.error();
-  return joined{{{answer->certificate, self.key.key}, *authority}, std::move(*answer)};
+  // The token may name a former authority.
+  node_identity identity{{answer->certificate, self.key.key},
+                         answer->authority.empty() ? *authority : answer->authority,
+                         answer->cross_chain,
+                         answer->pinned};
+  return joined{std::move(identity), std::move(*answer)};
 }
 
 } // namespace tutti::link

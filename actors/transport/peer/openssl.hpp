@@ -59,5 +59,6 @@ inline std::string hex(std::string_view bytes) {
 result<subject> subject_of(X509* certificate);
 result<std::string> fingerprint_of(X509* certificate);
 result<std::int64_t> end_of(X509* certificate);
+result<std::string> pem_of(X509* certificate);
 
 } // namespace tutti::link

@@ -192,6 +192,10 @@ status service_hub::set_identity(const node_identity& own) {
   return unit{};
 }
 
+std::string service_hub::peer_certificate(link_no which) const {
+  return impl_->links.at(which)->peer_certificate();
+}
+
 link_no service_hub::dial(const std::string& address) {
   const auto number = ++impl_->last_link;
   post([self = impl_.get(), number, address] { self->dial(number, address); });

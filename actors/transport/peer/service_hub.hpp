@@ -55,6 +55,9 @@ public:
   /// For the links to come.
   status set_identity(const node_identity& own);
 
+  /// The certificate of the other end, as PEM. Only from `on_up`.
+  std::string peer_certificate(link_no which) const;
+
   /// @pre there is an identity
   link_no dial(const std::string& address);
 

@@ -16,7 +16,7 @@ enum class service_word : frame_kind {
   request = 70,
   answer = 71,
   cancel = 72, ///< a `service_request` with its number only: nobody waits for the answer
-  renew = 73,  ///< the body is a certificate request, that of the answer a certificate
+  renew = 73,  ///< the body is a certificate request, that of the answer a certificate and CA
   // Only at the port for executors.
   executor_frame = 74,
   store_call = 75,

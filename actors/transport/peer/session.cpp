@@ -98,6 +98,12 @@ void session::on_secure() {
   read();
 }
 
+std::string session::peer_certificate() {
+  auto* shown = tls_ ? SSL_get0_peer_certificate(tls_->native_handle()) : nullptr;
+  const auto pem = shown ? pem_of(shown) : result<std::string>{std::string{}};
+  return pem ? *pem : std::string{};
+}
+
 void session::greet() {
   send(lane::urgent, static_cast<frame_kind>(word::hello), model::encode(own_));
 }

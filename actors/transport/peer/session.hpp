@@ -94,6 +94,9 @@ public:
   /// The service that the certificate of the other end names; empty for a node.
   const std::string& service() const { return service_; }
 
+  /// That of the other end, as PEM; empty without one.
+  std::string peer_certificate();
+
   /// The version that both ends speak.
   std::uint64_t protocol() const { return protocol_; }
 

@@ -4,6 +4,8 @@
 
 #include <boost/asio/buffer.hpp>
 
+#include <algorithm>
+
 namespace tutti::link {
 
 namespace ssl = boost::asio::ssl;
@@ -31,15 +33,54 @@ status trust(ssl::context& context, const std::string& authority) {
   return unit{};
 }
 
+struct trust_exceptions {
+  std::vector<std::string> pinned;
+  std::vector<std::string> former_authorities;
+
+  bool cover(X509* certificate) const {
+    const auto fingerprint = fingerprint_of(certificate);
+    const auto pem = pem_of(certificate);
+    const auto is_issuer = [&](const auto& authority) { return is_issued_by(*pem, authority); };
+    return fingerprint && pem && X509_cmp_current_time(X509_get0_notAfter(certificate)) > 0
+           && (std::ranges::count(pinned, *fingerprint) > 0
+               || std::ranges::any_of(former_authorities, is_issuer));
+  }
+};
+
+int verify_with_exceptions(X509_STORE_CTX* store, void* exceptions) {
+  if (X509_verify_cert(store) == 1)
+    return 1;
+  ERR_clear_error();
+  if (!static_cast<const trust_exceptions*>(exceptions)->cover(X509_STORE_CTX_get0_cert(store)))
+    return 0;
+  X509_STORE_CTX_set_error(store, X509_V_OK);
+  return 1;
+}
+
+/// OpenSSL owns the exceptions, because a handshake can outlive the `ssl::context`.
+status add_exceptions(SSL_CTX* context, const node_identity& identity) {
+  static const auto slot = SSL_CTX_get_ex_new_index(
+    0, nullptr, nullptr, nullptr, [](void*, void* owned, CRYPTO_EX_DATA*, int, long, void*) {
+      delete static_cast<trust_exceptions*>(owned);
+    });
+  auto exceptions = std::make_unique<trust_exceptions>(
+    trust_exceptions{identity.pinned, identity.former_authorities});
+  if (SSL_CTX_set_ex_data(context, slot, exceptions.get()) != 1)
+    return library_error("pin certificates");
+  SSL_CTX_set_cert_verify_callback(context, verify_with_exceptions, exceptions.release());
+  return unit{};
+}
+
 } // namespace
 
 result<tls_context> member_tls(const node_identity& x) {
   auto made = bare_context();
   if (auto ok = trust(*made, x.authority); !ok)
     return ok.error();
+  TUTTI_TRY(add_exceptions(made->native_handle(), x));
   error_code why;
   // The authority's own goes with it: a newcomer knows that one by its fingerprint.
-  const auto chain = x.own.certificate + x.authority;
+  const auto chain = x.own.certificate + x.cross_chain + x.authority;
   made->use_certificate_chain(boost::asio::buffer(chain), why);
   if (!why)
     made->use_private_key(boost::asio::buffer(x.own.key), ssl::context::pem, why);

@@ -13,8 +13,8 @@ namespace tutti::link {
 using tls_context = std::shared_ptr<boost::asio::ssl::context>;
 
 /// For a member: shows its certificate and the authority's, and takes a peer's only if the
-/// authority signed it. A peer without one gets through the handshake, since newcomers have none
-/// yet: whoever accepts must look at what was shown.
+/// authority signed it or `x` makes an exception. A peer without one gets through the handshake,
+/// since newcomers have none yet: whoever accepts must look at what was shown.
 result<tls_context> member_tls(const node_identity& x);
 
 /// For a newcomer that knows the authority, but has no certificate yet.

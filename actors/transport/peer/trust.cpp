@@ -165,6 +165,34 @@ result<credential> make_authority(std::string_view cluster, validity when) {
   return credential{std::move(*certificate), std::move(*written)};
 }
 
+// The name stays: a cross-certificate with another name would exceed the path length of 0. Key
+// identifiers tell the authorities apart.
+result<successor_authority> make_successor(const credential& current, validity when) {
+  const auto issuer = TUTTI_TRY(read_certificate(current.certificate));
+  const auto key = TUTTI_TRY(read_key(current.key));
+  auto next = TUTTI_TRY(make_authority(name_part(issuer.get(), NID_organizationName), when));
+  const auto cross = TUTTI_TRY(read_certificate(next.certificate));
+  if (!set_serial(cross.get())
+      || !add_extension(cross.get(), issuer.get(), NID_authority_key_identifier, "keyid:always")
+      || X509_sign(cross.get(), key.get(), EVP_sha256()) == 0)
+    return library_error("cross-sign an authority");
+  auto pem = TUTTI_TRY(to_pem(cross.get()));
+  return successor_authority{std::move(next), std::move(pem)};
+}
+
+bool is_issued_by(std::string_view certificate, std::string_view authority) {
+  const auto leaf = read_certificate(certificate);
+  const auto issuer = read_certificate(authority);
+  const auto is_valid = leaf && issuer
+                        && X509_verify(leaf->get(), X509_get0_pubkey(issuer->get())) == 1;
+  ERR_clear_error();
+  return is_valid;
+}
+
+result<std::string> pem_of(X509* certificate) {
+  return to_pem(certificate);
+}
+
 result<key_request> make_key_request() {
   auto key = new_key();
   if (!key)
@@ -204,6 +232,7 @@ result<std::string> issue(const credential& authority, std::string_view request,
       || X509_set_issuer_name(x.get(), X509_get_subject_name(issuer->get())) != 1
       || !add_extension(x.get(), issuer->get(), NID_basic_constraints, "critical,CA:FALSE")
       || !add_extension(x.get(), issuer->get(), NID_key_usage, "critical,digitalSignature")
+      || !add_extension(x.get(), issuer->get(), NID_authority_key_identifier, "keyid:always")
       || !add_extension(x.get(), issuer->get(), NID_ext_key_usage,
                         for_node ? "serverAuth,clientAuth" : "clientAuth")
       || X509_sign(x.get(), key->get(), EVP_sha256()) == 0)
@@ -276,6 +305,16 @@ result<std::int64_t> end_of(std::string_view certificate) {
   if (!x)
     return x.error();
   return end_of(x->get());
+}
+
+std::vector<std::int64_t> ends_of(std::string_view bundle) {
+  constexpr std::string_view first_line = "-----BEGIN CERTIFICATE-----";
+  std::vector<std::int64_t> ends;
+  for (auto at = bundle.find(first_line); at != std::string_view::npos;
+       at = bundle.find(first_line, at + 1))
+    if (const auto end = end_of(bundle.substr(at, pem_max)))
+      ends.push_back(*end);
+  return ends;
 }
 
 std::string to_string(const join_token& x) {

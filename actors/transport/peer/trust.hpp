@@ -6,8 +6,9 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
-/// Who belongs to a cluster. A cluster has one authority, made when it is initialised; every node
+/// Who belongs to a cluster. A cluster has one current authority; every node
 /// has a certificate of it that names the cluster and the node. Keys are EC P-256, times are Unix
 /// seconds and arguments. All texts are PEM. Errors are `bad_request` for texts that are not what
 /// they should be, `internal` where the library fails.
@@ -23,6 +24,12 @@ struct credential {
 struct node_identity {
   credential own;
   std::string authority; ///< the certificate of the authority
+  /// Shown too, for peers that trust a former authority.
+  std::string cross_chain{};
+  /// Fingerprints of certificates that are accepted whoever has issued them.
+  std::vector<std::string> pinned{};
+  /// Their certificates pass the handshake, so that the listener can decide, and give a reason.
+  std::vector<std::string> former_authorities{};
 };
 
 /// The id of a service is so many digits of the digest of its token's secret.
@@ -45,6 +52,17 @@ struct validity {
 
 /// A new authority. @pre `cluster` has 1 to 64 letters, digits and `-`
 result<credential> make_authority(std::string_view cluster, validity when);
+
+struct successor_authority {
+  credential authority;
+  std::string cross_certificate; ///< its key, signed by the authority that it replaces
+};
+
+/// A new authority with the name of `current`.
+result<successor_authority> make_successor(const credential& current, validity when);
+
+/// Checks only the signature.
+bool is_issued_by(std::string_view certificate, std::string_view authority);
 
 /// A key, and the request that asks the authority to vouch for it. The key never travels.
 struct key_request {
@@ -73,6 +91,9 @@ result<std::string> make_secret();
 
 /// When it ends, in Unix seconds.
 result<std::int64_t> end_of(std::string_view certificate);
+
+/// When each certificate of a bundle ends, in order.
+std::vector<std::int64_t> ends_of(std::string_view bundle);
 
 /// What lets a node join: proof for the cluster, and the fingerprint by which the newcomer knows
 /// that it talks to the right one. Written `secret.fingerprint`.

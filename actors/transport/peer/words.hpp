@@ -100,6 +100,11 @@ struct join_answer {
   bool try_later = false;     ///< refused only for now
   bool login_required = false;
   std::string settings{}; ///< an encoded `config::settings_state`
+  /// As in `node_identity`; empty from release 0.4.0.
+  std::string authority{};
+  std::string cross_chain{};
+  std::vector<std::string> pinned{};
+  std::uint64_t authority_generation = 0;
 
   bool operator==(const join_answer&) const = default;
 
@@ -111,7 +116,11 @@ struct join_answer {
       model::field(5, "members", &self::members), model::field(6, "shards", &self::shards),
       model::field(7, "protocol", &self::protocol), model::field(8, "try_later", &self::try_later),
       model::field(9, "login_required", &self::login_required),
-      model::field(1000, "settings", &self::settings));
+      model::field(1000, "settings", &self::settings),
+      model::field(1020, "authority", &self::authority),
+      model::field(1021, "cross_chain", &self::cross_chain),
+      model::field(1022, "pinned", &self::pinned),
+      model::field(1023, "authority_generation", &self::authority_generation));
   }
 };
 

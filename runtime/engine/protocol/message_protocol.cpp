@@ -102,6 +102,13 @@ bool uses_date_layout(const message& request) {
   return false;
 }
 
+bool concerns_ca_rotation(const message& request) {
+  const auto* order = request.get_if<cluster_order>();
+  return order
+         && (std::holds_alternative<cluster::rotate_authority>(order->what)
+             || std::holds_alternative<cluster::record_certificates>(order->what));
+}
+
 /// The protocol that the fields of a message require. A field that the previous release must not
 /// ignore is listed here until the next release.
 std::uint64_t protocol_of_content(const message& request) {
@@ -140,6 +147,7 @@ std::uint64_t protocol_of_content(const message& request) {
 
 std::uint64_t protocol_of(const message& x) {
   return std::max({traits_of(x).protocol, protocol_of_content(x),
+                   concerns_ca_rotation(x) ? protocol_6 : 1,
                    uses_new_windows(x) || uses_date_layout(x) ? protocol_6 : 1});
 }
 

@@ -128,7 +128,9 @@ std::int64_t unix_seconds() {
 }
 
 void service_credentials::take_certificate(link::credential fresh) {
-  identity.own = std::move(fresh);
+  identity.own = {cut_block(fresh.certificate, "CERTIFICATE"), std::move(fresh.key)};
+  if (auto authority = cut_block(fresh.certificate, "CERTIFICATE"); !authority.empty())
+    identity.authority = std::move(authority);
   const auto end = link::end_of(identity.own.certificate);
   renew_after_s = end ? (unix_seconds() + *end) / 2 : 0;
 }

@@ -15,6 +15,7 @@ struct service_credentials {
   std::int64_t renew_after_s = 0;
 
   /// Plans the renewal for the middle of the certificate's life.
+  /// A CA that follows the certificate replaces the trusted one.
   void take_certificate(link::credential fresh);
 
   bool expired() const;
