@@ -1,6 +1,7 @@
 #include "actors/admin/platform_problems.hpp"
 
 #include "actors/admin/backup/backup_service.hpp"
+#include "actors/admin/doctor/checkup.hpp"
 #include "actors/executors/pool/pool_handle.hpp"
 #include "actors/node/blobs/blob_part.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
@@ -12,7 +13,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <future>
 
 namespace tutti::actors {
 
@@ -46,20 +46,6 @@ void add_unusable_store(boost::json::array& out, cluster::node_no member) {
               "tutti node");
 }
 
-std::vector<surveyed_node> survey_members(node_links& links) {
-  const auto promise = std::make_shared<std::promise<std::vector<surveyed_node>>>();
-  auto future = promise->get_future();
-  links.survey(problems_survey_timeout,
-               [promise](std::vector<surveyed_node> seen) { promise->set_value(std::move(seen)); });
-  if (future.wait_for(2 * problems_survey_timeout) != std::future_status::ready)
-    return {};
-  try {
-    return future.get();
-  } catch (const std::future_error&) { // The links were closed.
-    return {};
-  }
-}
-
 std::int64_t number_or_zero(const boost::json::object& from, std::string_view name) {
   boost::json::error_code ignored;
   const auto* found = from.if_contains(name);
@@ -75,7 +61,12 @@ boost::json::array platform_problems::current() {
       return latest_;
   }
   boost::json::array found;
-  add_members(found);
+  const auto seen = node_.cluster() ? node_.cluster()->survey_and_wait(problems_survey_timeout)
+                                    : std::vector<surveyed_node>{};
+  add_members(found, seen);
+  for (const auto& expiry : checkup_.expiring(seen))
+    add_problem(found, "expiry", expiry.subject, expiry.message + "; " + expiry.remedy,
+                "tutti doctor");
   if (const auto rejection = node_.blob_store().rejection())
     add_problem(found, "blob_store", fmt::format("node {}", node_.id()), rejection->message,
                 "tutti node");
@@ -93,7 +84,8 @@ boost::json::array platform_problems::current() {
   return latest_ = std::move(found);
 }
 
-void platform_problems::add_members(boost::json::array& out) const {
+void platform_problems::add_members(boost::json::array& out,
+                                    const std::vector<surveyed_node>& seen) const {
   // Shorter gaps are reconnections.
   constexpr std::int64_t silence_min_ms = 3000;
   if (const auto trouble = node_.trouble())
@@ -108,7 +100,6 @@ void platform_problems::add_members(boost::json::array& out) const {
                               "node remove {}'",
                               peer.address, peer.node),
                   "tutti cluster status", wall_ms() - peer.silent_ms);
-  const auto seen = survey_members(part->links());
   for (const auto& member : seen)
     if (member.read_only && member.node != node_.id())
       add_full_disk(out, member.node, "its disk is full or failing");

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <mutex>
+#include <vector>
 
 namespace tutti::backup {
 
@@ -11,28 +12,37 @@ class backup_service;
 
 } // namespace tutti::backup
 
+namespace tutti::doctor {
+
+class checkup;
+
+} // namespace tutti::doctor
+
 namespace tutti::actors {
 
 class node;
+struct surveyed_node;
 
 /// What is wrong with the cluster itself, as items of `GET /attention`. Thread-safe.
 class platform_problems {
 public:
-  platform_problems(node& owner, backup::backup_service& backups)
+  platform_problems(node& owner, backup::backup_service& backups, const doctor::checkup& checkup)
     : node_(owner),
-      backups_(backups) {}
+      backups_(backups),
+      checkup_(checkup) {}
 
   /// One caller at a time asks the other nodes, at most once a second. The others get the last
   /// list.
   boost::json::array current();
 
 private:
-  void add_members(boost::json::array& out) const;
+  void add_members(boost::json::array& out, const std::vector<surveyed_node>& seen) const;
   void add_executors(boost::json::array& out) const;
   void add_backup(boost::json::array& out) const;
 
   node& node_;
   backup::backup_service& backups_;
+  const doctor::checkup& checkup_;
   std::mutex mutex_;
   boost::json::array latest_;
   bool is_refreshing_ = false;

@@ -2,6 +2,7 @@
 
 #include "actors/admin/backup/backup_service.hpp"
 #include "actors/admin/backup/routes.hpp"
+#include "actors/admin/doctor/routes.hpp"
 #include "actors/admin/platform_problems.hpp"
 #include "actors/admin/settings_routes.hpp"
 #include "actors/admin/shell/admin_shell.hpp"
@@ -74,7 +75,8 @@ public:
       return ok;
     if (auto ok = start_node(); !ok)
       return ok;
-    problems_ = std::make_unique<actors::platform_problems>(*node_, *backups_);
+    checkup_.emplace(*node_);
+    problems_ = std::make_unique<actors::platform_problems>(*node_, *backups_, *checkup_);
     samples_.emplace(*node_);
     if (auto* cluster = node_->cluster()) {
       changes_->unseen_shards = [this] { return shards_without_replica(); };
@@ -227,6 +229,7 @@ private:
   std::string scrape() {
     metrics::sources from{*node_, options_, request_meter_, started_, !not_ready()};
     from.is_paused = is_paused();
+    from.expiries = checkup_->gauges();
     from.have_backups_stopped = backups_->have_backups_stopped();
     if (const auto health = backups_->health()) {
       from.backup_age_ms = health->age_ms;
@@ -323,6 +326,7 @@ private:
       http::add_metrics_route(to, [this] { return scrape(); });
       add_settings_routes(to, *node_);
       backup::add_backup_routes(to, *backups_);
+      doctor::add_doctor_routes(to, *node_, *checkup_);
     });
     deps.now = deps.rows.now = wall_ms;
     deps.make_uuid = [] {
@@ -476,6 +480,7 @@ private:
   http::request_meter request_meter_;
   std::unique_ptr<node> node_;
   std::optional<backup::backup_service> backups_;
+  std::optional<doctor::checkup> checkup_;
   std::unique_ptr<actors::platform_problems> problems_;
   std::optional<sample_saver> samples_;
   std::optional<source_scheduler> sources_;

@@ -101,6 +101,7 @@ struct surveyed_node {
   node_gauges gauges{};
   std::vector<shard_led> replicas{}; ///< as in `shards_seen`
   std::vector<cluster::node_no> relayed_peers{}; ///< likewise
+  std::string checkup{};                         ///< likewise
 };
 
 /// Each shard as its newest leader sees it, ascending; those that nobody leads are missing.

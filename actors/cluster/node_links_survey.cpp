@@ -104,7 +104,8 @@ void node_links::take_views(cluster::node_no from, shards_seen told) {
                      std::move(told.lost),
                      told.gauges,
                      std::move(told.replicas),
-                     std::move(told.relayed_peers)};
+                     std::move(told.relayed_peers),
+                     std::move(told.checkup)};
   // Who heard no word of a new leader hears it here.
   for (auto& x : what.shards)
     learn(what.node, x.shard, x.term);

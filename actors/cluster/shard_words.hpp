@@ -232,6 +232,7 @@ struct shards_seen {
   std::vector<shard_led> replicas{};
   /// The members that the node reaches only through another one.
   std::vector<cluster::node_no> relayed_peers{};
+  std::string checkup{}; ///< an encoded `doctor::member_report`; empty from 0.4.0
 
   template <class self = shards_seen>
   static constexpr auto fields() {
@@ -242,7 +243,8 @@ struct shards_seen {
       model::field(6, "certificate_until_s", &self::certificate_until_s),
       model::field(7, "lost", &self::lost), model::field(8, "gauges", &self::gauges),
       model::field(270, "replicas", &self::replicas),
-      model::field(590, "relayed_peers", &self::relayed_peers));
+      model::field(590, "relayed_peers", &self::relayed_peers),
+      model::field(1020, "checkup", &self::checkup));
   }
 };
 

@@ -32,6 +32,9 @@ lines cluster_lines() {
               "How long a new node tries to join before it exits. 0s: indefinitely, also while "
               "'token-file' is missing or the cluster rejects the node.")},
     {scope::machine, std::move(init)},
+    {scope::node, choice("profile", &self::profile, {"none", "production"},
+                         "'production' gives this node safe defaults, and stores safe settings in "
+                         "a new cluster. See docs/operate/production.md.")},
     {scope::machine,
      text("zone", &self::zone, 63,
           "Failure domain of this node, such as an availability zone or a rack. The replicas of a "

@@ -141,6 +141,8 @@ struct node_options : workflow_limits,
   std::string join;
   std::int64_t join_timeout_ms = 60'000;
   bool init_cluster = false;
+  /// `none` or `production`; see safety_rules.hpp.
+  std::string profile = "none";
   std::string zone{};
   std::string token;
   std::string token_file;

@@ -6,6 +6,7 @@
 #include "actors/api/executors/responses.hpp"
 #include "actors/api/system/join_token.hpp"
 #include "actors/api/system/settings_response.hpp"
+#include "actors/api/system/safety_responses.hpp"
 #include "actors/api/templates/changes.hpp"
 #include "actors/api/uses/dangling_names.hpp"
 #include "runtime/engine/bulk/json.hpp"
@@ -32,6 +33,8 @@ void add_declared_schemas(boost::json::object& schemas) {
     &table_of<engine::views::usages_response>(),
     &table_of<engine::views::project_files_response>(),
     &table_of<dangling_name>(),
+    &table_of<doctor_response>(),
+    &table_of<authority_response>(),
     &table_of<withdrawal_response>(),
     &table_of<settings_response>(),
     &table_of<join_token_response>(),

@@ -136,6 +136,12 @@ public:
   /// None where links are in the clear.
   std::optional<link::node_identity> link_identity() const;
 
+  /// What this node adds to its responses to surveys from now on.
+  void set_checkup(std::string report);
+
+  /// The members that respond in time. For threads that may wait.
+  std::vector<surveyed_node> survey_and_wait(std::chrono::milliseconds timeout);
+
   using shell_listener = std::function<void(cluster::node_no, shard_word, std::string_view)>;
 
   /// Gets the frames of the admin shell, and must not wait. The one before is not called any more.
@@ -257,6 +263,7 @@ private:
   mutable std::mutex lock_; ///< guards what follows
   cluster_seat seat_;
   std::string http_;
+  std::string checkup_;
   engine::cluster_changed members_;
   std::condition_variable members_changed_;
   wire::gateway_actor gateway_;

@@ -6,6 +6,7 @@
 #include <boost/json.hpp>
 
 #include <algorithm>
+#include <future>
 #include <map>
 #include <set>
 
@@ -171,6 +172,20 @@ bool cluster_part::has_more_members_than_replicas() const {
 
 std::map<engine::shard_no, std::uint64_t> cluster_part::applied_at_leaders() {
   return applied_->current();
+}
+
+std::vector<surveyed_node> cluster_part::survey_and_wait(std::chrono::milliseconds timeout) {
+  const auto promise = std::make_shared<std::promise<std::vector<surveyed_node>>>();
+  auto future = promise->get_future();
+  links_->survey(timeout,
+                 [promise](std::vector<surveyed_node> seen) { promise->set_value(std::move(seen)); });
+  if (future.wait_for(2 * timeout) != std::future_status::ready)
+    return {};
+  try {
+    return future.get();
+  } catch (const std::future_error&) { // The links were closed.
+    return {};
+  }
 }
 
 void cluster_part::describe(std::function<void(boost::json::object)> done) {

@@ -184,6 +184,11 @@ void cluster_part::on_members_announced(const engine::cluster_changed& members) 
   on_members(members, false);
 }
 
+void cluster_part::set_checkup(std::string report) {
+  const std::lock_guard guard{lock_};
+  checkup_ = std::move(report);
+}
+
 void cluster_part::on_survey(shards_seen& response) const {
   response.jobs = load_->running_jobs();
   response.job_slots = load_->job_slots();
@@ -192,6 +197,7 @@ void cluster_part::on_survey(shards_seen& response) const {
   if (!std::ranges::all_of(links_->peers(), &link::peer_state::up))
     response.replicas = stored_replicas(rows_->store(), shards_);
   const std::lock_guard guard{lock_};
+  response.checkup = checkup_;
   if (seat_.certificate.empty())
     return;
   if (const auto end = link::end_of(seat_.certificate))

@@ -167,6 +167,17 @@ void add_resources(exposition& out, const sources& from) {
     .add(store_size(from.options.data).bytes);
 }
 
+void add_expiries(exposition& out, const sources& from) {
+  const auto end = out.gauge("tutti_credential_expiry_timestamp_seconds",
+                             "When the first certificate or token of a kind expires, since 1970.");
+  const auto due = out.gauge("tutti_credentials_expiring",
+                             "Certificates and tokens that expire soon or have expired.");
+  for (const auto& [kind, expiry] : from.expiries) {
+    end.add(to_seconds(expiry.end_ms), {{"kind", kind}});
+    due.add(expiry.due_count, {{"kind", kind}});
+  }
+}
+
 } // namespace
 
 std::string scrape(const sources& from) {
@@ -195,6 +206,7 @@ std::string scrape(const sources& from) {
   if (reports)
     add_executors(out, *from.of.executors(), wall_ms());
   add_resources(out, from);
+  add_expiries(out, from);
   return out.text();
 }
 

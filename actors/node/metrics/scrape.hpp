@@ -3,9 +3,16 @@
 #include "actors/api/system/metrics.hpp"
 #include "actors/node/node.hpp"
 
+#include <map>
 #include <string>
 
 namespace tutti::actors::metrics {
+
+/// Of all certificates or tokens of one kind.
+struct credential_expiry {
+  engine::time_ms end_ms = 0; ///< the earliest
+  std::int64_t due_count = 0;
+};
 
 struct sources {
   node& of;
@@ -20,6 +27,7 @@ struct sources {
   std::int64_t backup_pending_blobs = 0;
   bool have_backups_stopped = false; ///< on the other members
   bool is_paused = false;
+  std::map<std::string, credential_expiry> expiries{};
 };
 
 /// The text for `GET /metrics`. It asks no other node, and counts work only in the shards that this

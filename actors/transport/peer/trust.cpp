@@ -140,6 +140,16 @@ bool is_hex(std::string_view text, std::size_t digits) {
          && text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 
+result<std::int64_t> seconds_of(const ASN1_TIME* time) {
+  constexpr std::int64_t day = 86'400;
+  const asn1_time_ptr epoch{ASN1_TIME_set(nullptr, 0)};
+  auto days = 0;
+  auto seconds = 0;
+  if (!epoch || ASN1_TIME_diff(&days, &seconds, epoch.get(), time) != 1)
+    return library_error("read the validity of a certificate");
+  return days * day + seconds;
+}
+
 } // namespace
 
 result<credential> make_authority(std::string_view cluster, validity when) {
@@ -291,13 +301,7 @@ result<std::string> make_secret() {
 }
 
 result<std::int64_t> end_of(X509* certificate) {
-  constexpr std::int64_t day = 86'400;
-  const asn1_time_ptr epoch{ASN1_TIME_set(nullptr, 0)};
-  auto days = 0;
-  auto seconds = 0;
-  if (!epoch || ASN1_TIME_diff(&days, &seconds, epoch.get(), X509_get0_notAfter(certificate)) != 1)
-    return library_error("read the end of a certificate");
-  return days * day + seconds;
+  return seconds_of(X509_get0_notAfter(certificate));
 }
 
 result<std::int64_t> end_of(std::string_view certificate) {
@@ -307,14 +311,20 @@ result<std::int64_t> end_of(std::string_view certificate) {
   return end_of(x->get());
 }
 
-std::vector<std::int64_t> ends_of(std::string_view bundle) {
+std::vector<validity> validities_of(std::string_view bundle) {
   constexpr std::string_view first_line = "-----BEGIN CERTIFICATE-----";
-  std::vector<std::int64_t> ends;
+  std::vector<validity> found;
   for (auto at = bundle.find(first_line); at != std::string_view::npos;
-       at = bundle.find(first_line, at + 1))
-    if (const auto end = end_of(bundle.substr(at, pem_max)))
-      ends.push_back(*end);
-  return ends;
+       at = bundle.find(first_line, at + 1)) {
+    const auto certificate = read_certificate(bundle.substr(at, pem_max));
+    if (!certificate)
+      continue;
+    const auto from = seconds_of(X509_get0_notBefore(certificate->get()));
+    const auto until = end_of(certificate->get());
+    if (from && until)
+      found.push_back({*from, *until});
+  }
+  return found;
 }
 
 std::string to_string(const join_token& x) {

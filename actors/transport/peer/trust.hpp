@@ -92,8 +92,8 @@ result<std::string> make_secret();
 /// When it ends, in Unix seconds.
 result<std::int64_t> end_of(std::string_view certificate);
 
-/// When each certificate of a bundle ends, in order.
-std::vector<std::int64_t> ends_of(std::string_view bundle);
+/// Of each readable certificate of a bundle, in order.
+std::vector<validity> validities_of(std::string_view bundle);
 
 /// What lets a node join: proof for the cluster, and the fingerprint by which the newcomer knows
 /// that it talks to the right one. Written `secret.fingerprint`.

@@ -1,5 +1,6 @@
 #include "actors/transport/peer/hub.hpp"
 #include "actors/transport/peer/join.hpp"
+#include "runtime/cluster/authority.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -623,4 +624,39 @@ TEST_CASE("joining somebody who speaks otherwise says what the address may be") 
   refused = join_in_clear(safe.address().address, {}, patience);
   REQUIRE_FALSE(refused);
   CHECK(refused.error().message.find("in the clear, too?") != std::string::npos);
+}
+
+TEST_CASE("after rotations, only a pinned certificate of a former CA is accepted") {
+  const auto first = new_authority();
+  auto current = first;
+  cluster::authority_history history;
+  for (std::uint64_t generation = 0; generation < cluster::former_authorities_max; ++generation) {
+    const auto next = make_successor(current, around_now()).value();
+    history = after_rotation(history, {generation, current.certificate, next.cross_certificate},
+                             generation + 1, 0);
+    current = next.authority;
+  }
+  const auto absent = member(first, 2);
+  const auto expired = member(first, 2, {1000, 2000});
+  auto renewed = member(current, 1);
+  renewed.cross_chain = cross_chain_of(history);
+  renewed.pinned = {fingerprint_of(absent.own.certificate).value(),
+                    fingerprint_of(expired.own.certificate).value()};
+  node a{1, renewed};
+  node b{2, absent};
+  a.start();
+  b.start();
+  connect(a, b);
+  REQUIRE(a.wait_up());
+  REQUIRE(b.wait_up());
+  const auto is_accepted = [&](const node_identity& identity) {
+    return exchange_hello(a.address().address, b.options.self, identity, patience).has_value();
+  };
+  CHECK(is_accepted(absent));
+  CHECK(is_accepted(member(current, 2)));
+  CHECK_FALSE(is_accepted(expired));
+  auto unpinned = member(first, 2);
+  CHECK_FALSE(is_accepted(unpinned));
+  unpinned.cross_chain = renewed.cross_chain;
+  CHECK_FALSE(is_accepted(unpinned));
 }

@@ -1,6 +1,7 @@
 #include "config/options/values.hpp"
 #include "runtime/base/units.hpp"
 #include "tools/ctl/actions/cluster_settings.hpp"
+#include "tools/ctl/actions/ca_rotation.hpp"
 #include "tools/ctl/actions/lists.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
@@ -225,6 +226,7 @@ std::vector<command> cluster_subcommands() {
       .flags = {{"dry-run", 0, "", "list what will fire or repeat, and change nothing"}},
       .run = resume_cluster,
     },
+    rotate_ca_subcommand(),
   };
 }
 

@@ -1,0 +1,63 @@
+#include "actors/admin/doctor/routes.hpp"
+
+#include "actors/api/api_parts.hpp"
+#include "actors/http/filters.hpp"
+#include "actors/node/cluster/ca_rotation.hpp"
+#include "runtime/base/units.hpp"
+
+namespace tutti::doctor {
+
+namespace {
+
+using engine::views::json_result;
+
+/// As long as a pod may take to start, by default.
+constexpr std::int64_t overlap_default_s = 900;
+constexpr std::int64_t overlap_max_s = std::int64_t{90} * 86'400;
+
+json_result handle_report(checkup& checks, const http::request& request) {
+  http::filter_reader read{request, 0};
+  const auto ignored = read.words("ignore");
+  TUTTI_TRY(read.check());
+  auto findings = TUTTI_TRY(diagnose(checks.collect(), ignored, actors::wall_ms()));
+  return boost::json::value(response_json(http::doctor_response{std::move(findings)}));
+}
+
+json_result handle_authority(actors::node& node) {
+  const auto state = TUTTI_TRY(actors::describe_authorities(node));
+  return boost::json::value(response_json(state));
+}
+
+json_result handle_rotation(actors::node& node, const http::request& request) {
+  http::filter_reader read{request, 0};
+  const auto overlap_s = read.number("overlap_s", overlap_default_s, 0, overlap_max_s);
+  const auto next
+    = static_cast<std::int64_t>(TUTTI_TRY(actors::describe_authorities(node)).generation) + 1;
+  const auto generation = read.number("generation", next, 1, next);
+  TUTTI_TRY(read.check());
+  TUTTI_TRY(
+    actors::rotate_authorities(node, static_cast<std::uint64_t>(generation), overlap_s * ms_per_s));
+  return handle_authority(node);
+}
+
+} // namespace
+
+void add_doctor_routes(http::route_table& table, actors::node& node, checkup& checks) {
+  using http::request;
+  using http::responder;
+  using http::needs::admin_cluster;
+  table.add(admin_cluster,
+            {"GET", "/api/v3/cluster/doctor", [&checks](const request& in, const responder& out) {
+               http::reply(out, handle_report(checks, in));
+             }});
+  table.add(admin_cluster,
+            {"GET", "/api/v3/cluster/ca", [&node](const request&, const responder& out) {
+               http::reply(out, handle_authority(node));
+             }});
+  table.add(admin_cluster,
+            {"POST", "/api/v3/cluster/ca/rotate", [&node](const request& in, const responder& out) {
+               http::reply(out, handle_rotation(node, in));
+             }});
+}
+
+} // namespace tutti::doctor

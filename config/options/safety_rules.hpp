@@ -1,0 +1,31 @@
+#pragma once
+
+#include "config/options/node_options.hpp"
+
+#include <map>
+#include <span>
+
+/// The options whose defaults suit a trial, but not production. The profile sets those that have
+/// one safe value, and `tutti doctor` reports those that are still unsafe.
+namespace tutti::config {
+
+struct safety_rule {
+  std::string_view option; ///< also the name of the check
+  bool (*is_unsafe)(const node_options&) = nullptr;
+  std::string_view risk;
+  /// Null if the value depends on the installation. The rule then has `advice`.
+  const char* production_value = nullptr;
+  std::string_view advice{};
+};
+
+std::span<const safety_rule> safety_rules();
+
+std::string remedy_of(const safety_rule& rule);
+
+/// Sets the profile's node options, except those that the operator has set.
+status apply_profile(node_options& options);
+
+/// The settings that the profile stores in a new cluster.
+std::map<std::string, std::string> profile_settings(const node_options& options);
+
+} // namespace tutti::config

@@ -1,0 +1,46 @@
+#include "tools/ctl/actions/lists.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+std::string doctor_page(const boost::json::array& findings) {
+  if (findings.empty())
+    return "No problems found.\n";
+  std::string page;
+  for (const auto& finding : findings)
+    page += one_line(text_of(finding, "check") + " (" + text_of(finding, "subject")
+                     + "): " + text_of(finding, "message"))
+            + "\n  Fix: " + one_line(text_of(finding, "remedy")) + "\n";
+  return page + "\n" + counted(std::ssize(findings), "problem") + " found.\n";
+}
+
+exit_code handle_doctor(const invocation& call) {
+  const auto response
+    = call.link().get("/api/v3/cluster/doctor?ignore=" + URLENC(call.given.text("ignore")));
+  if (!response)
+    return report(call, response.error());
+  const auto& findings = elements_of(*response, "findings");
+  print(call, *response, doctor_page(findings));
+  return findings.empty() ? exit_code::ok : exit_code::run_failed;
+}
+
+} // namespace
+
+command doctor_command() {
+  return {
+    .name = "doctor",
+    .group = command_group::administration,
+    .summary = "list what is unsafe or will expire, with the remedy",
+    .flags = {{"ignore", 0, "CHECKS", "comma-separated checks whose risk you accept"}},
+    .help = "  Checks the options, certificates, keys and tokens of all members.\n"
+            "  The exit code is 1 if there is a problem.\n",
+    .examples = "  tutti doctor\n"
+                "  tutti doctor --ignore tls-cert -o json\n",
+    .run = handle_doctor,
+  };
+}
+
+} // namespace tutti::ctl
