@@ -133,6 +133,7 @@ nav:
           - operate/shell.md
           - operate/troubleshooting.md
       - Secure:
+          - operate/production.md
           - operate/security.md
           - operate/login.md
           - operate/roles.md

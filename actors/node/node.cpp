@@ -17,6 +17,7 @@
 #include "actors/node/pod_rules_file.hpp"
 #include "actors/node/runner_setup.hpp"
 #include "actors/node/security/credential_part.hpp"
+#include "actors/node/settings/settings_file.hpp"
 #include "actors/node/settings/settings_part.hpp"
 #include "actors/node/sources/check_jobs.hpp"
 #include "actors/node/threads/scheduler_policy.hpp"
@@ -25,6 +26,7 @@
 #include "actors/shard/entity/gateway.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
 #include "config/options/machine.hpp"
+#include "config/options/safety_rules.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/units.hpp"
 #include "runtime/engine/rows/tables.hpp"
@@ -166,11 +168,15 @@ status node::open(const store_tuner& tune) {
     options_.shards = (*seat)->shards;
     options_.node_id = static_cast<std::int64_t>((*seat)->node);
   }
+  const auto creates_cluster = (!*seat || (*seat)->founder)
+                               && !std::filesystem::exists(options_.data + "/format");
   auto folder = open_data_folder(options_.data, options_.shards, options_.node_id,
                                  recovery_of(*seat));
   if (!folder)
     return folder.error();
   shards_ = folder->shards;
+  if (const auto safe = profile_settings(options_); creates_cluster && !safe.empty())
+    TUTTI_TRY(save_initial_settings(options_, safe, "profile"));
   TUTTI_TRY(adopt_settings(static_cast<std::uint64_t>(folder->node_id), *seat ? &**seat : nullptr));
   pod_rules_ = TUTTI_TRY(read_pod_rules(options_));
   files_ = budget_of_process(options_, {seat->has_value(),

@@ -1,6 +1,7 @@
 #include "config/load/loader.hpp"
 
 #include "config/load/manual.hpp"
+#include "config/options/safety_rules.hpp"
 #include "config/settings/adoption.hpp"
 
 #include <algorithm>
@@ -12,6 +13,7 @@ result<loaded<node_options>> load_node_options(int argc, const char* const* argv
   auto found = load(node_table(), argc, argv, variables);
   if (!found || found->what != outcome::run)
     return found;
+  TUTTI_TRY(apply_profile(found->options));
   const auto& options = found->options;
   std::error_code ignored;
   const auto adopts_settings

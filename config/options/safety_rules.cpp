@@ -1,5 +1,6 @@
 #include "config/options/safety_rules.hpp"
 
+#include "config/options/s3_location.hpp"
 #include "runtime/base/list_text.hpp"
 
 #include <fmt/core.h>
@@ -25,8 +26,10 @@ bool runs_sandboxes(const node_options& node) {
 }
 
 bool lacks_backup_encryption(const node_options& node) {
-  return is_s3_url(node.backup_to) && node.s3_encryption == "default"
-         && node.backup_to.find("encryption=") == std::string::npos;
+  if (!is_s3_url(node.backup_to))
+    return false;
+  const auto location = parse_s3_location(node.backup_to, node);
+  return location && location->s3_encryption == "default";
 }
 
 constexpr auto all_safety_rules = std::to_array<safety_rule>({

@@ -105,6 +105,13 @@ groups:
         annotations:
           summary: More than 5 % of the requests to the API fail.
           description: "Read the logs of the nodes."
+      - alert: TuttiCredentialExpiring
+        expr: max by (job, kind) (tutti_credentials_expiring) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A certificate or token of the kind {{ $labels.kind }} expires soon, or has expired.
+          description: "'tutti doctor' names it, with the remedy."
       - alert: TuttiAuditLogFull
         expr: increase(tutti_audit_evicted_entries_total[1h]) > 0
         labels: {severity: warning}

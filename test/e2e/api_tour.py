@@ -480,6 +480,9 @@ def visit_backups(call):
     wait_for_task()
     call("get_resume_plan")
     call("resume_cluster")
+    call("check_cluster")
+    call("get_cluster_ca")
+    call("rotate_cluster_ca")
 
 
 def take_tour(node):

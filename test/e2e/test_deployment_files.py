@@ -41,6 +41,15 @@ def test_steps_get_either_the_relay_or_a_server(bootstrap, options, server):
     assert ("step-relay = true" in configuration(environment).splitlines()) == (server is None)
 
 
+def test_the_production_profile_needs_a_shared_store_and_a_key():
+    values = ("profile=production", "blobStore=s3://tutti/prod", "secretKeySecret=key")
+    rendered = manifests(*values)
+    assert 'profile = "production"' in configuration(pod_environment(rendered, "StatefulSet")).splitlines()
+    assert pod_environment(rendered, "Deployment")["TUTTI_STEP_RELAY"] == "true"
+    for unsafe in ("blobStore=database", "secretKeySecret="):
+        assert f"so set {unsafe.partition('=')[0]}" in helm_template("image=tutti", *values, unsafe).stderr
+
+
 def test_prometheus_can_scrape_a_member_by_its_name(start_node):
     node = start_node("--shards", 1, "--http-allowed-hosts", pod_environment(manifests(), "StatefulSet")["TUTTI_HTTP_ALLOWED_HOSTS"])
     for suffix in ("", ".default", ".default.svc", ".default.svc.cluster.local"):

@@ -95,7 +95,8 @@ TABLE = [
     ("view on cluster", from_role("view", "cluster"), """get_node get_cluster get_backup_status list_tag_permits
         get_tag_permit list_workers list_executors ask_shell"""),
     ("edit on cluster", from_role("edit", "cluster"), "set_tag_permit remove_tag_permit remove_tag_permit_by_query"),
-    ("admin on cluster", {"cluster-admin"}, """list_backups start_backup verify_replicas resume_cluster get_resume_plan
+    ("admin on cluster", {"cluster-admin"}, """check_cluster get_cluster_ca rotate_cluster_ca
+        list_backups start_backup verify_replicas resume_cluster get_resume_plan
         change_cluster_settings create_join_token change_node push_template roll_back_template upload_template_bundle
         push_template_yaml remove_template act_in_shell make_client_token list_clients revoke_client reseal_secrets
         list_sinks push_sink test_sink delete_sink

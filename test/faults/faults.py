@@ -1,4 +1,6 @@
 """What can happen to nodes, their disks, clocks and links: each fault begins and ends."""
+import concurrent.futures
+import json
 import os
 import signal
 import struct
@@ -98,15 +100,18 @@ class Faults:
     a majority that works is what the cluster needs to answer."""
 
     KINDS = ["kill", "kill-busiest", "kill-all", "stop", "cut", "cut-out", "cut-in", "cut-pair",
-             "slow-disk", "full-disk", "broken-disk", "clock"]
+             "slow-disk", "full-disk", "broken-disk", "clock", "rotate-ca"]
 
     def __init__(self, cluster, machines, dice, kinds=None):
         self.cluster, self.machines, self.dice = cluster, machines, dice
         self.kinds = kinds or self.KINDS
+        self.rotations = 0
 
     def one(self):
         """One fault from its beginning to its end. Returns what was done."""
         kind = self.dice.choice(self.kinds)
+        if kind == "rotate-ca":
+            return self.rotate_ca()
         count = len(self.cluster.nodes)
         i = self.dice.randrange(count) + 1
         seconds = self.dice.choice([0.3, 1, 3, 6])
@@ -133,6 +138,44 @@ class Faults:
             # A failed write is final for the process.
             self.kill(kind, [i], 0.1)
         return f"{kind} of {i} for {seconds} s {how}"
+
+    def rotate_ca(self):
+        """Rotates the CA, sometimes while a node is down, and kills nodes while they switch.
+
+        It does not wait for the switch, so that the next fault can hit it too."""
+        everyone = list(range(1, len(self.cluster.nodes) + 1))
+        down = self.dice.sample(everyone, self.dice.choice([0, 1]))
+        killed = self.dice.sample(everyone, self.dice.choice([0, 1, len(everyone)]))
+        delay = self.dice.choice([0.005, 0.02, 0.05, 0.3])
+        path = f"/api/v3/cluster/ca/rotate?generation={self.rotations + 1}"
+        for i in down:
+            self.cluster.nodes[i - 1].kill()
+        self.authority()
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            response = pool.submit(self.cluster.any, "POST", path, patience=90)
+            time.sleep(delay)
+            self.kill("kill", [i for i in killed if i not in down], 0)
+            status, text = response.result()
+        if status == 409:  # The request of a killed node was committed after its repetition had started.
+            status, text = self.cluster.any("POST", path)
+        if status != 200:
+            raise RuntimeError(f"the rotation was rejected: {text}")
+        self.rotations += 1
+        for i in down:
+            self.cluster.nodes[i - 1].start()
+        return f"rotate-ca with {down} down, and a kill of {killed} after {delay} s"
+
+    def authority(self):
+        return json.loads(self.cluster.any("GET", "/api/v3/cluster/ca")[1])
+
+    def check_rotations(self):
+        """Returns a finding unless each rotation took place once, and all members have switched."""
+        deadline = time.monotonic() + 60
+        while self.rotations and ((state := self.authority())["pending_nodes"] or state["generation"] != self.rotations):
+            if time.monotonic() > deadline:
+                return [f"after {self.rotations} rotations, the CA is {state}"]
+            time.sleep(0.2)
+        return []
 
     def kill(self, kind, who, seconds):
         for i in who:

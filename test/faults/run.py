@@ -6,7 +6,7 @@
 Each seed is a new cluster in network namespaces of its own (root is needed): starts, jobs with effects on
 a file, loops and reads, while faults that follow from the seed happen one after the other: SIGKILL of one
 node or of all, SIGSTOP, links cut fully, in one direction or between two nodes, slow syncs, a full disk, a
-wall clock that jumps. Then everything is healed, and the history is checked: each answered start is one
+wall clock that jumps, a rotation of the CA. Then everything is healed, and the history is checked: each answered start is one
 instance that ended well, there are no others, no attempt of a job ran twice, none began while the one before
 it ran, and what a client read of an instance never went back.
 
@@ -116,14 +116,14 @@ def one_seed(asked, seed, folder):
         load.stop()
         jobs.stop()
         cluster.wait_until_whole()
-        found = load.errors + jobs.errors + readers.found
+        found = load.errors + jobs.errors + readers.found + faults.check_rotations()
         found += history.check(cluster, load.history + jobs.history, patience=180)
         with open(effects) as lines:
             lines = lines.readlines()
         found += history.check_effects(lines)
         return {"found": found, "faults": told, "starts": len(load.history) + len(jobs.history),
                 "retries": load.retries + jobs.retries, "reads": readers.reads,
-                "effects": len(lines)}
+                "effects": len(lines), "rotations": faults.rotations}
     finally:
         for x in (readers, load, jobs):
             if x:
@@ -160,7 +160,7 @@ def main():
     if not os.path.exists(asked.library):
         sys.exit(f"{asked.library} is not built")
     total = {"seeds": 0, "failed": [], "faults": 0, "starts": 0, "retries": 0, "reads": 0,
-             "effects": 0}
+             "effects": 0, "rotations": 0}
     for seed in asked.seeds:
         folder = tempfile.mkdtemp(prefix=f"tutti-faults-{seed}-")
         begin = time.monotonic()
@@ -171,10 +171,10 @@ def main():
             sys.exit(SKIPPED)
         except (RuntimeError, SystemExit) as why:
             seen = {"found": [str(why)], "faults": [], "starts": 0, "retries": 0, "reads": 0,
-                    "effects": 0}
+                    "effects": 0, "rotations": 0}
         total["seeds"] += 1
         total["faults"] += len(seen["faults"])
-        for key in ("starts", "retries", "reads", "effects"):
+        for key in ("starts", "retries", "reads", "effects", "rotations"):
             total[key] += seen[key]
         print(f"seed {seed}: {len(seen['faults'])} faults, {seen['starts']} starts, "
               f"{seen['reads']} reads, {time.monotonic() - begin:.0f} s, "

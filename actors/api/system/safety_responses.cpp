@@ -6,7 +6,7 @@ void doctor_finding::describe(response_fields<doctor_finding>& out) {
   using self = doctor_finding;
   out.schema("DoctorFinding");
   out.field("check", &self::check, "A stable name, which `ignore` accepts.");
-  out.field("subject", &self::subject, "The nodes or the token that it concerns, or `cluster`.");
+  out.field("subject", &self::subject, "The nodes, token or setting, or `cluster`.");
   out.field("message", &self::message);
   out.field("remedy", &self::remedy);
   out.field("expire_time", &self::expire_time).omit_empty();

@@ -7,6 +7,9 @@ imagePullSecrets: []
 # small ones in the volumes of the members, which is enough to try Tutti. Required with bootstrap.enabled.
 blobStore: ""
 
+# production: the members and executors get safe defaults, and the chart requires a shared blobStore and secretKeySecret.
+profile: none
+
 bootstrap:
   # true: the members create the cluster, and write its tokens to the Secret RELEASE-bootstrap. false: you do that with kubectl exec.
   enabled: false

@@ -1,4 +1,3 @@
-#include "tools/ctl/actions/lists.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 
@@ -19,7 +18,7 @@ std::string doctor_page(const boost::json::array& findings) {
 
 exit_code handle_doctor(const invocation& call) {
   const auto response
-    = call.link().get("/api/v3/cluster/doctor?ignore=" + URLENC(call.given.text("ignore")));
+    = call.link().get("/api/v3/cluster/doctor?ignore=" + client::percent_encode(call.given.text("ignore")));
   if (!response)
     return report(call, response.error());
   const auto& findings = elements_of(*response, "findings");

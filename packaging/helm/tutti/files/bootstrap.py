@@ -35,7 +35,7 @@ JOIN_TOKEN_RENEWAL_SECONDS = 1800
 ADMIN_TOKEN_MARGIN_SECONDS = 10 * 86400
 TOKEN_COMMANDS = {
     "join-token": ["node", "token", "--uses", "64"],
-    "executor-token": ["executor", "token"],
+    "executor-token": ["executor", "token", *(["--valid", "365d"] if os.environ.get("TUTTI_PROFILE") == "production" else [])],
     "admin-token": ["token", "create", "--for", os.environ["BOOTSTRAP_ADMIN"], "--admin", "--purpose", "setup"],
 }
 RESTORE_OPTIONS = ("blob-store", "s3-endpoint", "s3-region", "s3-credentials-file", "s3-ca-file", "s3-identity",

@@ -36,6 +36,15 @@
 {{- if and (or $members.createPods $members.serviceAccountName) (or .Values.executors.enabled (not (hasKey $members.options "tls-cert"))) }}
 {{- $_ := set $options "step-server" (include "tutti.url" .) }}
 {{- end }}
+{{- if eq (toString .Values.profile) "production" }}
+{{- $_ := set $options "profile" "production" }}
+{{- if and (has (.Values.blobStore | default "") (list "" "database")) (not (hasKey $members.options "blob-store")) }}
+{{- fail "profile is production, so set blobStore to s3://BUCKET/PREFIX or a shared directory" }}
+{{- end }}
+{{- if not (or .Values.secretKeySecret (hasKey $members.options "secret-key-file")) }}
+{{- fail "profile is production, so set secretKeySecret to a Secret whose key secret.key has the output of 'tutti secret keygen'" }}
+{{- end }}
+{{- end }}
 {{- if .Values.secretKeySecret }}
 {{- $_ := set $options "secret-key-file" "/run/tutti-key/secret.key" }}
 {{- end }}

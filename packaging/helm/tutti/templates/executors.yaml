@@ -15,7 +15,7 @@
   "drain-stops-steps" true
   "sandbox" "off") $pool.options }}
 {{- /* Values from before bootstrap keep the Service, because their steps may pass its URL to other pods. */}}
-{{- if and ($root.Values.bootstrap).enabled (not (hasKey $pool.options "step-relay")) (not (hasKey $pool.options "step-server")) }}
+{{- if and (or ($root.Values.bootstrap).enabled (eq (toString $root.Values.profile) "production")) (not (hasKey $pool.options "step-relay")) (not (hasKey $pool.options "step-server")) }}
 {{- $_ := set $options "step-relay" true }}
 {{- end }}
 {{- if and (eq (toString (get $options "step-relay")) "true") (not (hasKey $pool.options "step-server")) }}

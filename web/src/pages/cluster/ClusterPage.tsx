@@ -5,6 +5,7 @@ import { useUrlQuery } from '../../lib/url';
 import { ErrorNote, Loading } from '../../ui/states';
 import { AddNode } from './AddNode';
 import './cluster.css';
+import { Doctor } from './Doctor';
 import { AddExecutors, Executors } from './Executors';
 import { Limits } from './Limits';
 import { clusterOfOne, headline } from './model';
@@ -41,6 +42,7 @@ export default function ClusterPage() {
         )}
         {cluster && (
           <div className="acts">
+            <Doctor />
             <AddExecutors />
             {!alone && <AddNode cluster={cluster} />}
           </div>
