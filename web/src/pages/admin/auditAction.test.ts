@@ -16,6 +16,7 @@ test.each([
   ['POST', '/projects/a/deployments', '', 'Deploy project', 'a'],
   ['DELETE', '/sinks/100%', '', 'Delete sink', '100%'],
   ['POST', '/cluster/nodes/2/actions/drain', '', 'Drain node', '2'],
+  ['POST', '/cluster/ca/rotate', '', 'Rotate certificate authority', undefined],
   ['POST', '/cluster/resume', '', 'Resume cluster', undefined],
   ['PUT', '/workflows/w/actions/stop', 'dry_run=true', 'Dry run: Stop workflow', 'w'],
 ])('%s %s has a verb and an object', (method, route, detail, action, object) =>

@@ -47,6 +47,7 @@ export function auditAction({
       /^(cluster|backups|executors\/[^/]+)\/(resume|verify-replicas|drain|uncordon)$/,
       '$1/actions/$2',
     )
+    .replace(/^cluster\/ca\/rotate$/, 'certificate-authority/actions/rotate')
     .replace(/^(projects\/[^/]+)\/deployments$/, method === 'POST' ? '$1/actions/deploy' : '$&');
   const [, target = route, action] = /^(.*)\/actions\/([^/]+)(?:\/yaml)?$/.exec(route) ?? [];
   const [root = '', name, ...rest] = (
