@@ -12,7 +12,7 @@ namespace {
 
 bool applies_to_executors(const option<node_options>& line) {
   constexpr std::array<std::string_view, 3> sections{"log", "process", "isolation"};
-  constexpr std::array<std::string_view, 13> others{"data",
+  constexpr std::array<std::string_view, 14> others{"data",
                                                     "config",
                                                     "role",
                                                     "executor-name",
@@ -24,6 +24,7 @@ bool applies_to_executors(const option<node_options>& line) {
                                                     "labels",
                                                     "reserve-disk-bytes",
                                                     "step-relay",
+                                                    "profile",
                                                     "drain-stops-steps"};
   // Members write the command of a notebook step, and store the logs.
   constexpr std::array<std::string_view, 3> of_members{"papermill", "notebook-ignore-image",

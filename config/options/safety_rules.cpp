@@ -46,8 +46,10 @@ constexpr auto all_safety_rules = std::to_array<safety_rule>({
    .risk = "any local process can connect as a member",
    .advice = "restore a backup into a cluster without --insecure"},
   {.option = "oidc-required-claims",
-   .is_unsafe
-   = [](const auto& node) { return !node.oidc_issuer.empty() && node.oidc_required_claims.empty(); },
+   .is_unsafe =
+     [](const auto& node) {
+       return !node.oidc_issuer.empty() && node.oidc_required_claims.empty();
+     },
    .risk = "any account at the OpenID Connect issuer can log in",
    .advice = "restart with --oidc-required-claims, such as hd=example.com"},
   {.option = "secret-key-file",
@@ -105,7 +107,10 @@ constexpr auto all_safety_rules = std::to_array<safety_rule>({
    .risk = "expressions see the execution environment 'test'",
    .production_value = "prod"},
   {.option = "step-relay",
-   .is_unsafe = [](const auto& node) { return node.is_executor() && !node.step_relay; },
+   .is_unsafe =
+     [](const auto& node) {
+       return node.is_executor() && !node.step_relay && node.step_server.empty();
+     },
    .risk = "the API calls of steps fail when a member stops",
    .production_value = "true"},
   {.option = "drain-stops-steps",

@@ -42,8 +42,8 @@ result<cluster_record> rotated_cluster(const membership& members, const rotate_a
   if (command.replaced.generation != cluster.authorities.generation
       || command.replaced.certificate != cluster.authority_certificate)
     return error{ec::conflict, "another request has just rotated the CA; try again"};
-  cluster.authorities
-    = after_rotation(std::move(cluster.authorities), command.replaced, command.generation, now_ms);
+  cluster.authorities = after_rotation(std::move(cluster.authorities), command.replaced,
+                                       command.generation, now_ms);
   for (const auto& [number, node] : members.nodes)
     TUTTI_TRY(check_member_for_rotation(node, cluster.authorities));
   cluster.authority_certificate = command.certificate;

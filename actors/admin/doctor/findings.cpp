@@ -210,7 +210,8 @@ result<std::vector<finding>> diagnose(const cluster_facts& facts,
   check_options(facts, out);
   if (facts.stored)
     check_executor_tokens(*facts.stored, out);
-  std::erase_if(out, [&](const finding& one) { return std::ranges::count(ignored, one.check) > 0; });
+  std::erase_if(out,
+                [&](const finding& one) { return std::ranges::count(ignored, one.check) > 0; });
   return out;
 }
 

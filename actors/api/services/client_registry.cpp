@@ -203,7 +203,8 @@ result<std::string> client_registry::certify(versioned client, const std::string
                                              std::int64_t now) const {
   const auto current = TUTTI_TRY(trust({}, now));
   auto& record = client.record;
-  auto made = link::issue(current.authority.signer, key_request, {client_authority_name, 0, record.id},
+  auto made = link::issue(current.authority.signer, key_request,
+                          {client_authority_name, 0, record.id},
                           client_validity(now, record.certificate_ms / ms_per_s));
   TUTTI_TRY(made);
   record.certificate_end = now + record.certificate_ms;

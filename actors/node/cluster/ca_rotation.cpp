@@ -41,13 +41,13 @@ status rotate_member_authority(node& owner, const cluster::cluster_record& curre
   const auto next
     = TUTTI_TRY(link::make_successor({current.authority_certificate, current.authority_key},
                                      {now_s - day, now_s + authority_certificate_days * day}));
-  const cluster::rotate_authority command{
-    .generation = generation,
-    .certificate = next.authority.certificate,
-    .key = next.authority.key,
-    .replaced = {.generation = current.authorities.generation,
-                 .certificate = current.authority_certificate,
-                 .cross_certificate = next.cross_certificate}};
+  const cluster::rotate_authority command{.generation = generation,
+                                          .certificate = next.authority.certificate,
+                                          .key = next.authority.key,
+                                          .replaced
+                                          = {.generation = current.authorities.generation,
+                                             .certificate = current.authority_certificate,
+                                             .cross_certificate = next.cross_certificate}};
   TUTTI_TRY(call_membership(owner, command));
   return unit{};
 }
@@ -69,9 +69,9 @@ result<http::authority_response> describe_authorities(node& owner) {
     .rotate_time = std::max(members.whole.authorities.rotate_ms, history.rotate_ms),
     .overlap_end_time = history.former.empty() ? 0 : history.former.front().accepted_until_ms,
     .pending_nodes = cluster::members_with_former_authority(members.whole, members.nodes)};
-  state.is_settled
-    = history.generation == state.generation && clients.is_settled(wall_ms())
-      && std::ranges::none_of(state.pending_nodes, std::bind_front(reaches_member, std::ref(owner)));
+  state.is_settled = history.generation == state.generation && clients.is_settled(wall_ms())
+                     && std::ranges::none_of(state.pending_nodes,
+                                             std::bind_front(reaches_member, std::ref(owner)));
   return state;
 }
 

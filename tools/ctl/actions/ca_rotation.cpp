@@ -25,8 +25,8 @@ exit_code rotate_ca(const invocation& call) {
   using namespace std::chrono_literals;
   auto target = std::string{ca_route} + "/rotate?";
   if (call.given.has("overlap")) {
-    const auto overlap_ms
-      = config::read_duration(call.given.text("overlap"), {0, ms_per_s * 86'400 * 90});
+    const auto overlap_ms = config::read_duration(call.given.text("overlap"),
+                                                  {0, ms_per_s * 86'400 * 90});
     if (!overlap_ms)
       return report_usage(call, "--overlap: " + overlap_ms.error().message);
     target += "overlap_s=" + std::to_string(*overlap_ms / ms_per_s) + "&";

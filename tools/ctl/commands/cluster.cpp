@@ -1,7 +1,7 @@
 #include "config/options/values.hpp"
 #include "runtime/base/units.hpp"
-#include "tools/ctl/actions/cluster_settings.hpp"
 #include "tools/ctl/actions/ca_rotation.hpp"
+#include "tools/ctl/actions/cluster_settings.hpp"
 #include "tools/ctl/actions/lists.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"

@@ -17,8 +17,8 @@ std::string doctor_page(const boost::json::array& findings) {
 }
 
 exit_code handle_doctor(const invocation& call) {
-  const auto response
-    = call.link().get("/api/v3/cluster/doctor?ignore=" + client::percent_encode(call.given.text("ignore")));
+  const auto response = call.link().get("/api/v3/cluster/doctor?ignore="
+                                        + client::percent_encode(call.given.text("ignore")));
   if (!response)
     return report(call, response.error());
   const auto& findings = elements_of(*response, "findings");
