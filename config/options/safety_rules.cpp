@@ -32,6 +32,11 @@ bool lacks_backup_encryption(const node_options& node) {
   return location && location->s3_encryption == "default";
 }
 
+bool lets_pods_wait_forever(const node_options& node) {
+  const auto creates_pods = !node.kubernetes_api.empty() || !node.kubernetes_executor_image.empty();
+  return creates_pods && node.kubernetes_api != "none" && node.kubernetes_schedule_timeout_ms == 0;
+}
+
 constexpr auto all_safety_rules = std::to_array<safety_rule>({
   {.option = "login",
    .is_unsafe = [](const auto& node) { return !node.is_executor() && !asks_for_login(node); },
@@ -90,6 +95,10 @@ constexpr auto all_safety_rules = std::to_array<safety_rule>({
    .risk = "the pods of steps have no namespace of their own",
    .advice = "grant the members their pod role in a new namespace, and restart with "
              "--kubernetes-namespace"},
+  {.option = "kubernetes-schedule-timeout",
+   .is_unsafe = lets_pods_wait_forever,
+   .risk = "a pod that cannot be scheduled waits until its run times out",
+   .production_value = "6h"},
   {.option = "smtp-hosts",
    .is_unsafe = [](const auto& node) { return allows_any_host(node.smtp_hosts); },
    .risk = "a mail hook can connect to any host, not only to smtp-relay",
@@ -124,8 +133,7 @@ const option<node_options>& option_of_rule(const safety_rule& rule) {
 }
 
 bool is_set_by_profile(const safety_rule& rule, const node_options& node) {
-  return node.profile == "production" && rule.production_value && rule.is_unsafe(node)
-         && !is_given(node, rule.option);
+  return node.profile == "production" && rule.production_value && !is_given(node, rule.option);
 }
 
 } // namespace
@@ -146,7 +154,8 @@ std::string remedy_of(const safety_rule& rule) {
 
 status apply_profile(node_options& options) {
   for (const auto& rule : all_safety_rules)
-    if (is_set_by_profile(rule, options) && !is_settable(option_of_rule(rule).applies_to))
+    if (is_set_by_profile(rule, options) && rule.is_unsafe(options)
+        && !is_settable(option_of_rule(rule).applies_to))
       TUTTI_TRY(option_of_rule(rule).assign(options, rule.production_value));
   return unit{};
 }
