@@ -121,6 +121,7 @@ nav:
           - operate/install.md
           - operate/node.md
           - operate/cluster.md
+          - operate/settings.md
           - operate/executors.md
           - operate/sizing.md
           - operate/containers.md

@@ -19,6 +19,7 @@
 #include "actors/node/remote_dispatch.hpp"
 #include "actors/node/runner_setup.hpp"
 #include "actors/node/security/credential_part.hpp"
+#include "actors/node/settings/settings_part.hpp"
 #include "actors/node/sources/check_jobs.hpp"
 #include "config/options/machine.hpp"
 #include "runtime/engine/messages/protocol.hpp"
@@ -34,8 +35,8 @@ namespace {
 
 /// The store keeps a log for as long as its run, which would defeat a shortened retention.
 bool stores_member_logs(const config::node_options& options) {
-  return !options.blob_store.empty()
-         && options.step_log_retention_ms >= config::node_options{}.step_log_retention_ms;
+  static const auto default_ms = config::node_options{}.step_log_retention_ms;
+  return !options.blob_store.empty() && options.step_log_retention_ms >= default_ms;
 }
 
 } // namespace
@@ -50,8 +51,8 @@ void node::start_executor() {
   sandboxes.call_aside = std::bind_front(&credential_part::call_aside, credentials_);
   check_jobs_ = std::make_shared<check_jobs>();
   files::log_policy logs{.is_store_failing = [this] { return blobs_->is_unusable(); }};
-  if (stores_member_logs(options_))
-    logs.destination = files::log_destination::node_and_store;
+  logs.destination = files::log_destination::node_and_store;
+  logs.may_use_store = [settings = settings_] { return stores_member_logs(settings->current()); };
   file_part_ = std::make_shared<file_part>(
     options_, static_cast<std::size_t>(std::clamp<std::int64_t>(options_.process_slots, 4, 32)),
     file_part::connections{runner_, blobs(), input_locator_of(*this), sandboxes.plan,

@@ -445,6 +445,8 @@ def visit_node(call):
     call.each("stream_events get_node get_metrics check_liveness check_health check_readiness get_openapi get_openapi_at_root "
               "get_cluster create_join_token delete_workflow")
     call("change_cluster_settings", replicas=3)
+    call("set_cluster_settings", {"values": {"run-retention": "365d"}})
+    call("list_cluster_settings")
     call("change_node", node=1, action="uncordon")
     call("ask_shell", command="shards")
     call("act_in_shell", command="log-level", word="info")

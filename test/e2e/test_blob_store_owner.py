@@ -112,7 +112,7 @@ def test_a_restore_marks_a_new_store_and_rejects_that_of_another(start_node, tmp
     assert (tmp_path / "new/.cluster").read_text() == (tmp_path / "mine/.cluster").read_text()
 
 
-def test_the_join_command_has_the_store_retention_and_key_of_the_cluster(start_node, tmp_path):
+def test_the_join_command_has_what_a_member_does_not_adopt(start_node, tmp_path):
     shared = ["--run-retention", "0s", "--sandbox-network=false", "--blob-store", str(tmp_path / "the  $store")]
     alone = start_node("--shards", 1, *shared)
     set_secret(alone, "password", "creates the key")
@@ -121,7 +121,10 @@ def test_the_join_command_has_the_store_retention_and_key_of_the_cluster(start_n
     printed = eventually(lambda: first.tutti("node", "join", "-o", "text", code=None).stdout)
     token, arguments = re.search(r"TUTTI_TOKEN=(\S+) .* (--join .*)", printed).groups()
     key = first.data / "secret.key"
-    assert shlex.split(arguments)[2:] == ["--secret-key-file", str(key), *shared]
+    assert shlex.split(arguments)[2:] == ["--secret-key-file", str(key), "--sandbox-network=false"]
+    assert f"Mount the shared directory {shared[-1]}" in printed
     assert f"Copy the file {key}" in printed
     second = start_node("--listen", free_address(), "--token", token, *shlex.split(arguments))
     eventually(lambda: readiness(second).status == 200)
+    adopted = {one["name"]: one["members"][1]["value"] for one in second.get("/cluster/settings")["elements"] if one["customized"]}
+    assert adopted == {"run-retention": "0s", "blob-store": shared[-1]}

@@ -15,13 +15,15 @@ You can set each option of `tuttid` in three ways. In order of precedence:
 2. As an environment variable: `TUTTI_LOG_LEVEL=debug`.
 3. As a key in the [configuration file](../operate/node.md#options), in the section that the heading below names.
 
+Without any of these, a node uses the value of its cluster if the [scope](../operate/settings.md#scopes) starts with "cluster".
+
 Write sizes like `64MB` (B, KB, MB, GB or TB, in powers of 1024) and durations like `10s` or `1h30m` (ms, s, m, h, d or w).
 Some defaults depend on the machine's CPU cores and memory; `tuttid --help` shows their values."""
 BY_MACHINE = {"warm-memory", "driver-memory",
               "process-slots", "process-memory", "process-cpus", "timers-in-memory", "entities-in-memory", "write-buffer-bytes",
               "block-cache-bytes"}
 SECTION = re.compile(r"^Options(?:, (\[.+\]) in the file)?:$", re.MULTILINE)
-OPTION = re.compile(r"^  --(\S+).*\n +(.+)\n +Allowed: (.+)\. Default: (.+)\. Variable: ", re.MULTILINE)
+OPTION = re.compile(r"^  --(\S+).*\n +(.+)\n +Allowed: (.+)\. Default: (.+)\. Variable: .*\n +Scope: (.+)\.", re.MULTILINE)
 
 
 def cell(text: str) -> str:
@@ -34,10 +36,10 @@ def main() -> None:
     parts = SECTION.split(subprocess.check_output([sys.argv[1], "--help"], text=True))
     print(HEAD)
     for title, text in zip(parts[1::2], parts[2::2], strict=True):
-        print(f"\n## {title or 'Top level'}\n\n| Option | Default | Values | Description |\n| --- | --- | --- | --- |")
-        for name, meaning, allowed, default in OPTION.findall(text):
+        print(f"\n## {title or 'Top level'}\n\n| Option | Default | Values | Scope | Description |\n| --- | --- | --- | --- | --- |")
+        for name, meaning, allowed, default, scope in OPTION.findall(text):
             shown = "machine-dependent" if name in BY_MACHINE else default
-            print(f"| `{name}` | {shown} | {cell(allowed)} | {cell(meaning)} |")
+            print(f"| `{name}` | {shown} | {cell(allowed)} | {scope} | {cell(meaning)} |")
 
 
 if __name__ == "__main__":

@@ -27,6 +27,21 @@ test('a node alone shows its disk, and raising a limit lets a step go on', async
   expect(await node.ended('cluster_gated', instance)).toBe('SUCCEEDED');
 });
 
+test('the settings show a change that needs a restart', async ({ page }) => {
+  const node = await Node.launch('--shards', '1');
+  try {
+    await node.call('POST', '/cluster/settings/changes', { values: { 'session-lifetime': '2h' } });
+    await page.goto(`${node.url}/cluster`);
+    const settings = region(page, 'Settings');
+    await expect(settings).toContainText('n1 uses 12h until its restart');
+    await expect(settings).not.toContainText('leaf-steps-max');
+    await settings.getByLabel('Show defaults').check();
+    await expect(settings).toContainText('leaf-steps-max');
+  } finally {
+    await node.stop();
+  }
+});
+
 test('a node joins by the command on the page, is drained, and is missed when it stops', async ({
   page,
 }) => {

@@ -286,7 +286,8 @@ bool staging_runner::park(const job_ptr& one, const worker::job_ended& ended,
 
 /// The check of a trigger source has no instance that could own its logs.
 bool staging_runner::stores_logs(const job& one) const {
-  return deps_.logs.destination != log_destination::node && !one.plan.scope.holds_bundles();
+  return deps_.logs.destination != log_destination::node && deps_.logs.may_use_store()
+         && !one.plan.scope.holds_bundles();
 }
 
 void staging_runner::report_end(job& one, const worker::job_ended& ended, stored_results stored) {

@@ -29,6 +29,8 @@ struct log_policy {
   log_destination destination = log_destination::node;
   /// If so, logs are not sent to it. Must not block.
   std::function<bool()> is_store_failing = [] { return false; };
+  /// If not, logs stay on the node. Must not block.
+  std::function<bool()> may_use_store = [] { return true; };
 };
 
 struct stored_results {

@@ -11,6 +11,7 @@ import { Limits } from './Limits';
 import { clusterOfOne, headline } from './model';
 import { Nodes } from './Nodes';
 import { DelayPanel } from './DelayPanel';
+import { Settings } from './Settings';
 import { Disk, Shards } from './Storage';
 import { Trends } from './Trends';
 import { Workers } from './Workers';
@@ -69,6 +70,7 @@ export default function ClusterPage() {
               {node.data && <Disk of={node.data} />}
             </div>
           </div>
+          <Settings />
         </>
       )}
     </Page>
