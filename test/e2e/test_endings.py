@@ -39,8 +39,8 @@ def test_ending(host, name, tmp_path):
 
 
 def test_a_lost_file_fails_its_step_in_edition_2(host, tmp_path):
-    ending = ENDINGS["lost_file"]
-    (source := tmp_path / "strict.yaml").write_text(json.dumps({"tutti": 2, "workflow": {"id": "strict", "jobs": [job(ending.script, **ending.keys)]}}))
+    step = job(ENDINGS["lost_file"].script, output_files=["model.bin"])
+    (source := tmp_path / "strict.yaml").write_text(json.dumps({"tutti": 2, "workflow": {"id": "strict", "jobs": [step]}}))
     host.tutti("push", source)
     host.tutti("start", "strict")
     eventually(lambda: host.get("/workflows/strict/instances/1/runs/1/status")["status"] == "FAILED")

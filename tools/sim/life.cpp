@@ -152,8 +152,7 @@ void life::spawn() {
   // A cluster is watched for hours, not for days.
   options->signal_retention_ms = options_.cluster ? 0 : signals_kept_ms;
   options->signals_kept = 1;
-  // Only the shorter lease expires during a partition.
-  options->job_lease_ms = options_.shards % 2 == 0 ? job_lease::base_ms : job_lease::default_ms;
+  options->job_lease_ms = options_.job_lease_ms;
   // A world with a timer never comes to rest.
   options->partition_retention_ms = 0;
   options->retention = options_.retention;

@@ -19,6 +19,12 @@ def test_the_decorator_overrides_the_project(project, pyproject, inline, options
     assert edition_of(workflow.function, workflow.settings) == EDITIONS[number]
 
 
+@pytest.mark.parametrize("edition", [1, 2])
+def test_a_lost_output_is_an_error_in_edition_2(project, edition):
+    workflow = project("def main(): tutti.shell('true', params={'output_files': ['a']})()\n", edition=edition)
+    assert ("strict_outputs" in str(workflow.definition())) == (edition == 2)
+
+
 @pytest.mark.parametrize("setting", [".edition = 3", ".edition = '2'", ".edition = true", " = 2"])
 def test_an_invalid_edition_is_reported_with_its_file(project, setting):
     with pytest.raises(tutti.DefinitionError, match=r"pyproject\.toml: error: .*edition"):
