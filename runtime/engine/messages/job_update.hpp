@@ -71,6 +71,7 @@ struct job_update {
   bool is_parked = false;
   /// The kernel has killed one of its processes. For older members, `signal` is then SIGKILL.
   bool out_of_memory = false;
+  bool is_lease_expired = false; ///< with `lost`
 
   template <class self = job_update>
   static constexpr auto fields() {
@@ -90,6 +91,7 @@ struct job_update {
       field(770, "stdout_bytes", &self::stdout_bytes), field(1050, "excerpt", &self::excerpt),
       field(771, "stderr_bytes", &self::stderr_bytes),
       field(591, "was_terminated", &self::was_terminated),
+      field(1036, "is_lease_expired", &self::is_lease_expired),
       field(1035, "out_of_memory", &self::out_of_memory),
       field(875, "is_parked", &self::is_parked));
   }
