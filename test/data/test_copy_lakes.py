@@ -243,7 +243,8 @@ def test_a_virtual_hosted_endpoint(copy, bucket, monkeypatch):
     for name, value in (("http_proxy", bucket["options"]["endpoint"]), ("no_proxy", "")):
         monkeypatch.setenv(name, value)
         monkeypatch.setenv(name.upper(), value)
-    link = bucket | {"options": bucket["options"] | {"endpoint": bucket["options"]["endpoint"].replace("127.0.0.1", "localhost"), "addressing": "virtual"}}
+    endpoint = bucket["options"]["endpoint"].replace("127.0.0.1", "localhost")
+    link = bucket | {"options": bucket["options"] | {"endpoint": endpoint, "addressing": "virtual"}}
     assert s3.client(Connection(**link)).generate_presigned_url("get_object", {"Bucket": "lake", "Key": "a"}).startswith("http://lake.localhost:")
     for place in ({"path": "hosted/a.csv"}, {"path": "hosted/t", "format": "delta"}):
         copy(copy.file("id\n1\n"), place | {"connection": link}, **APPEND)

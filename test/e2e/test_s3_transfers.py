@@ -56,7 +56,8 @@ def test_the_blob_store_and_the_backups_have_their_own_settings(start_node, mini
     with S3Proxy(minio) as other:
         offsite = (f"s3://offsite/saved?endpoint=http://localhost:{other.server_port}&addressing=virtual&region=eu-north-1"
                    f"&credentials-file={tmp_path}/keys&profile=offsite&encryption=aws:kms&kms-key=own")
-        node = start_node("--shards", 1, "--blob-store", "s3://tutti/own?region=us-west-2", "--backup-to", offsite, "--backup-interval", "1h", *s3.access)
+        node = start_node("--shards", 1, "--blob-store", "s3://tutti/own?region=us-west-2",
+                          "--backup-to", offsite, "--backup-interval", "1h", *s3.access)
         backup_after(node, 0)
         Blobs(node, new_instance(node, "orders")).store(LARGE)
         back_up(node, "s3://offsite/saved/")

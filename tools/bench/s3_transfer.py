@@ -27,7 +27,8 @@ Figures = dict[str, float]
 
 def definition(folder: pathlib.Path, size: int) -> str:
     """The run fails at each gate until the file of that gate exists."""
-    steps: list[dict[str, object]] = [{"id": "write", "script": f"head -c {size} /dev/urandom | tee data | cksum > {folder}/sum", "output_files": ["data"]}]
+    steps: list[dict[str, object]] = [
+        {"id": "write", "script": f"head -c {size} /dev/urandom | tee data | cksum > {folder}/sum", "output_files": ["data"]}]
     for path in ("member", "executor"):
         steps += [{"id": f"{path}_gate", "script": f"test -e {folder}/{path}.start && touch {folder}/{path}.start"},
                   {"id": path, "script": f"touch {folder}/{path}.end; cksum < data > {folder}/{path}.sum", "input_files": {"data": "write/data"}}]
@@ -42,7 +43,7 @@ def peak_mb(process_id: int) -> float:
 
 def run_to_next_gate(node: Deployment, run: int) -> None:
     words = ["run", "transfer"] if run == 1 else ["restart", "transfer", "1"]
-    subprocess.run([f"{node.bin_directory}/tutti", *words, "--server", node.nodes[0].address], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False)
+    subprocess.run([f"{node.bin_directory}/tutti", *words, "--server", node.nodes[0].address], capture_output=True, check=False)
     path = f"/api/v3/workflows/transfer/instances/1/runs/{run}/status?wait_ms=5000"
     while json.loads(node.any("GET", path)[1])["status"] in ("CREATED", "IN_PROGRESS"):
         time.sleep(0.1)

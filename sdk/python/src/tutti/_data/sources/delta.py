@@ -45,7 +45,8 @@ class _Log:
 
     def table(self, version: int | None = None) -> Any:
         try:
-            return require("deltalake", "delta").DeltaTable(self._uri, version=version, storage_options=lakes.delta_storage_options(self._connection, self._uri))
+            options = lakes.delta_storage_options(self._connection, self._uri)
+            return require("deltalake", "delta").DeltaTable(self._uri, version=version, storage_options=options)
         except require("deltalake.exceptions", "delta").TableNotFoundError:
             raise DataError(f"there is no Delta table at {self._uri}") from None
 
