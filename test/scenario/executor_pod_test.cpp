@@ -83,6 +83,12 @@ public:
     deliver_news(std::move(update));
   }
 
+  void expire_lease() {
+    auto update = job_news(job_phase::lost);
+    update.is_lease_expired = true;
+    deliver_news(std::move(update));
+  }
+
   void run_job() {
     report_pod(pod_phase::running);
     connect();
@@ -241,6 +247,19 @@ TEST_CASE("a job that a signal to its pod has stopped waits for the cause") {
     CHECK(pods.run() == "STOPPED");
   }
   CHECK(pods.deleted.size() == 1);
+}
+
+TEST_CASE("the second minute of an expired lease counts toward the backoff") {
+  pod_world pods;
+  pods.push("jobs: [job: {id: a, retry: {platform: 1, backoff: 90s}, type: shell, command: work, "
+            "kubernetes: {image: trainer}}]\n");
+  pods.start();
+  pods.run_job();
+  pods.expire_lease();
+  pods.pass(29);
+  CHECK(pods.attempts("a") == "#1 PLATFORM_FAILED");
+  pods.pass(1);
+  CHECK(pods.attempts("a") == "#1 PLATFORM_FAILED, #2 STARTING");
 }
 
 TEST_CASE("a pod that exits with 0 does not make its step succeed") {

@@ -17,6 +17,12 @@ constexpr auto look_pause = std::chrono::milliseconds{1'000};
 /// Looks between two words to supervisors that this node is in touch.
 constexpr int looks_per_word = 5;
 
+engine::job_update expired_job(const std::string& uuid, engine::time_ms now) {
+  auto update = lost_job(uuid, now);
+  update.is_lease_expired = true;
+  return update;
+}
+
 std::int64_t lease_of(const search& sought) {
   return job_lease::on_member(sought.order().job.lease_ms);
 }
@@ -121,7 +127,7 @@ void executor::on_confirmed(const wire::search_confirmed& x) {
     if (found.ended)
       end_job(x.step_uuid);
   } else if (found.may_be_lost())
-    tell(found.order().step, lost_job(x.step_uuid, deps_.now()));
+    tell(found.order().step, expired_job(x.step_uuid, deps_.now()));
   else if (found.ended)
     tell(found.order().step, unstarted_job(x.step_uuid, deps_.now()));
   else

@@ -3,7 +3,10 @@
 #include "runtime/engine/step/executors/job_outcome.hpp"
 #include "runtime/engine/step/executors/job_outputs.hpp"
 #include "runtime/engine/step/executors/process.hpp"
+#include "runtime/engine/step/retry.hpp"
 #include "runtime/engine/step/status.hpp"
+
+#include <algorithm>
 
 // What the end of a process means for its attempt.
 namespace tutti::engine {
@@ -15,6 +18,15 @@ namespace {
 bool ended_in_time(const job_update& x, std::int64_t timeout_ms) {
   return x.phase == job_update::phase_type::ended && !x.was_terminated && x.start_time != 0
          && x.time - x.start_time < timeout_ms;
+}
+
+/// The second minute of a lease counts toward the backoff, so that it does not delay the retry.
+std::optional<std::int64_t> backoff_after_lease(const step_state& state) {
+  const auto backoff_ms = next_retry_delay_ms(state.retry, model::step_status::platform_failed);
+  if (!backoff_ms || (state.executor && state.job_lease_ms != job_lease::default_ms))
+    return std::nullopt;
+  const auto waited_ms = job_lease::on_member(state.job_lease_ms) - job_lease::base_ms;
+  return *backoff_ms - std::min(*backoff_ms, waited_ms);
 }
 
 bool closes_external_work(const job_update& update, outcome_kind kind) {
@@ -65,6 +77,8 @@ void process_executor::finish_job(const job_update& x) {
     record_files(x.files, verdict);
   if (mem_.state.ending)
     return attempt_.end_as_asked();
+  if (x.is_lease_expired)
+    attempt_.set_retry_delay(backoff_after_lease(mem_.state));
   if (!has_job_result(ending))
     return apply_verdict(attempt_, verdict);
   if (external_id_ && closes_external_work(x, requested))
