@@ -13,7 +13,7 @@ namespace tutti::sim {
 namespace {
 
 constexpr auto limits_workflow = "limits";
-constexpr int limited_steps = 6;
+constexpr int steps_with_limits = 6;
 constexpr time_ms limit_never = std::numeric_limits<time_ms>::max();
 
 /// Steps have several tags, one of which gets its limit while they run. They start before an
@@ -77,7 +77,7 @@ private:
 
   void enqueue_version(bool declares_limits) {
     std::string jobs;
-    for (int at = 0; at < limited_steps; ++at) {
+    for (int at = 0; at < steps_with_limits; ++at) {
       const auto id = fmt::format("{}{}", declares_limits ? "new" : "old", at);
       std::string settings = "tags: [";
       for (const auto* tag : {"limit-a", "limit-b", "limit-c", "limit-late"})
