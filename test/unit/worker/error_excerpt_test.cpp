@@ -1,5 +1,6 @@
 #include "runtime/base/error_excerpt.hpp"
 #include "runtime/base/log_line.hpp"
+#include "test/support/places.hpp"
 
 #include <boost/json.hpp>
 #include <doctest/doctest.h>
@@ -12,7 +13,7 @@ using namespace tutti;
 TEST_CASE("the excerpts of recorded failures show their errors") {
   for (const std::string set : {"first", "second", "third"}) {
     std::ostringstream text;
-    text << std::ifstream{TUTTI_SOURCE_DIR "/test/fixtures/failures/" + set + ".json"}.rdbuf();
+    text << std::ifstream{test::in_sources("test/fixtures/failures/" + set + ".json")}.rdbuf();
     const auto failures = boost::json::parse(text.str()).as_array();
     REQUIRE(failures.size() >= 30);
     for (const auto& failure : failures) {
