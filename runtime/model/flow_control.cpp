@@ -31,10 +31,12 @@ std::optional<std::string> step_limit_violation(const step_limit& limit) {
     return "each limit needs a name of up to 128 letters, digits, '_', '-' and '.'; for one limit "
            "per value of a parameter, add key: PARAMETER";
   const auto subject = "the limit [" + limit.name + "] ";
-  if (limit.key && !is_limit_name(*limit.key))
+  if (limit.key
+      && (limit.key->size() > 1024
+          || !std::ranges::all_of(limit_key_params(*limit.key), is_limit_name)))
     return subject
-           + "needs the name of a parameter as its key, such as key: customer; to combine values "
-             "or use an output, define a parameter of the step";
+           + "needs names of parameters as its key, such as customer or [customer, region]; to use "
+             "an output, define a parameter of the step";
   if (!limit.concurrency && !limit.per_minute)
     return subject + "needs concurrency, per_minute or both";
   for (const auto number : {limit.concurrency.value_or(1), limit.per_minute.value_or(1)})
@@ -61,6 +63,16 @@ std::int64_t quiet_period::duration_ms() const {
 
 std::int64_t quiet_period::max_wait_ms() const {
   return max_wait ? quiet_period_ms(*max_wait) : std::min(10 * duration_ms(), quiet_period_max_ms);
+}
+
+std::vector<std::string> limit_key_params(std::string_view key) {
+  std::vector<std::string> names(1);
+  for (const auto byte : key)
+    if (byte == ',')
+      names.emplace_back();
+    else
+      names.back() += byte;
+  return names;
 }
 
 std::optional<std::string> limits_violation(const step& definition) {

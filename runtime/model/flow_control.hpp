@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 /// The settings that delay starts. Stored: append only. Protocol 6.
 namespace tutti::model {
@@ -14,7 +15,7 @@ struct workflow;
 /// An entry of the field `limits` of a step.
 struct step_limit {
   std::string name{};               ///< the steps of a project with the same name share the limit
-  std::optional<std::string> key{}; ///< a param; the limit applies to each of its values
+  std::optional<std::string> key{}; ///< params with commas; each value has its own limit
   std::optional<std::int64_t> concurrency{};
   std::optional<std::int64_t> per_minute{};
 
@@ -44,6 +45,8 @@ struct quiet_period {
     return field_list(field(1, "duration", &Self::duration), field(2, "max_wait", &Self::max_wait));
   }
 };
+
+std::vector<std::string> limit_key_params(std::string_view key);
 
 std::optional<std::string> limits_violation(const step& definition);
 

@@ -143,6 +143,7 @@ CASES = {
     "guide/notifications:revenue": Case("report\n", signals={"orders.ready": {"day": "20260105"}}),
     "guide/files:report": Case(" 3\n"),
     "guide/files:train": Case("trained", files={"train.py": "print('trained')\n"}),
+    "guide/limits:crm-sync": Case("syncing acme"),
     "guide/loops:forecast": Case(("fitting store 317, SKU 1041", "fitting store 319, SKU 1042")),
     "guide/loops:regions": Case(("north has 12 orders", "south has 7 orders")),
     "guide/loops:params": Case("[0.5,0.9] [0.01,1.0] [0,2]", steps={"search": "COMPLETED_WITH_ERROR"},

@@ -85,6 +85,7 @@ BENCHMARKS = {
     "backup-lag": script("backup.py lag --rate 120 --seconds 120", 190),
     "disaster": Benchmark("python3 test/faults/disaster.py majority --bin {bin}", 40, PROGRAMS),
     "failover": script("failover.py --rate 1000 --links 128 --kills 20", 240, "tutti-bench-load"),
+    "limits": script("limits.py", 30),
     "replicas": script("replicas.py --rounds 2", 30, "tutti-bench"),
     "idle": script("idle.py --shards 256", 70),
     "join": script("join.py --rate 300", 50, "tutti-bench-load"),

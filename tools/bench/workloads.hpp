@@ -27,7 +27,7 @@ struct chain_options {
   std::int64_t in_flight = 1;
   /// Spread over this many workflow ids.
   std::int64_t workflows = 1;
-  /// All steps have a tag, and ask for its permit.
+  /// All steps have a tag without a limit.
   bool tagged = false;
 };
 

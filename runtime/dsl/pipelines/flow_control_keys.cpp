@@ -20,8 +20,13 @@ boost::json::value read_limits_setting(const node& value, const path& where,
   boost::json::array limits;
   for (const auto& limit : one_or_many(value)) {
     auto& setting = limits.emplace_back(json_of(limit, where, ctx.in.out));
-    if (const auto* key = limit.find("key"); key != nullptr && setting.is_object())
-      setting.get_object()["key"] = limit_key_param(key->value.text);
+    const auto* key = limit.find("key");
+    if (key == nullptr || !setting.is_object())
+      continue;
+    std::string names;
+    for (const auto& name : one_or_many(key->value))
+      names.append(names.empty() ? "" : ",").append(limit_key_param(name.text));
+    setting.get_object()["key"] = names;
   }
   return limits;
 }

@@ -139,11 +139,13 @@ private:
     if (limits == nullptr)
       return;
     for (const auto& limit : one_or_many(limits->value))
-      if (const auto* key = limit.find("key");
-          key && !is_known_param(limit_key_param(key->value.text), owner_))
-        in_.out.hint(key->value.at, path{owner_.where, "limits"},
-                     "no parameter is named " + quoted(key->value.text)
-                       + ", so the job fails unless the start of the run sets it");
+      if (const auto* key = limit.find("key"))
+        for (const auto& item : one_or_many(key->value))
+          for (const auto& name : model::limit_key_params(limit_key_param(item.text)))
+            if (!is_known_param(name, owner_))
+              in_.out.hint(item.at, path{owner_.where, "limits"},
+                           "no parameter is named " + quoted(name)
+                             + ", so the job fails unless the start of the run sets it");
   }
 
   void check_loop() const {

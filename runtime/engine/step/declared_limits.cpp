@@ -11,8 +11,8 @@ namespace tutti::engine {
 
 namespace {
 
-result<std::string> limit_key_value(const std::string& limit, const std::string& param,
-                                    const step_memory& memory, const step_scope& scope) {
+result<std::string> limit_param_value(const std::string& limit, const std::string& param,
+                                      const step_memory& memory, const step_scope& scope) {
   const auto reference = model::make_param(model::value{"${" + param + "}"});
   const auto values = evaluate_entries("limits", {{"key", reference}}, scope, memory.params.get());
   if (!values)
@@ -21,6 +21,19 @@ result<std::string> limit_key_value(const std::string& limit, const std::string&
                   "name; define it in the step or the workflow",
                   limit, param));
   return params::to_text(*values->find("key"));
+}
+
+result<std::string> limit_key_value(const std::string& limit, const std::string& key,
+                                    const step_memory& memory, const step_scope& scope) {
+  std::string joined;
+  for (const auto& param : model::limit_key_params(key)) {
+    const auto value = TUTTI_TRY(limit_param_value(limit, param, memory, scope));
+    for (const auto byte : value)
+      joined.append(byte == ',' || byte == '\\' ? "\\" : "").push_back(byte);
+    joined += ',';
+  }
+  joined.pop_back();
+  return joined;
 }
 
 } // namespace

@@ -40,11 +40,11 @@ public:
 
 TEST_CASE("a limit applies to each key, and an idle key has no row") {
   limited_world w;
-  w.push_keys("112", "limits: {name: crm, key: $k, concurrency: 1}");
+  w.push_keys("112", "limits: {name: crm, key: [$k, workflow_id], concurrency: 1}");
   w.start();
   CHECK(w.steps() == "a#1 STARTING, b#1 WAITING_FOR_PERMITS, c#1 STARTING");
   CHECK(w.reason("b")
-        == "the limit [crm] allows at most 1 step at a time for the key [1]; held by "
+        == "the limit [crm] allows at most 1 step at a time for the key [1,wf]; held by "
            "[wf][1][1][a]; this step is next");
   for (const auto* id : {"a", "b", "c"})
     w.done(id);

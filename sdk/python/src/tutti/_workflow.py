@@ -87,6 +87,7 @@ def workflow(function: Callable[..., Any] | None = None, /, **options: Unpack[Wo
         calendar: The business days for `schedule`, `due` and backfills: a name in tutti.yaml, or a dict such as `{"holidays": dates}`.
         catchup: Which missed runs start: "all", "latest", "none" or a duration. Needs `schedule`.
         start_on: Signals that start a run, with the arguments that they set, such as `{"db/orders": ["day"]}`.
+        quiet_period: How long `start_on` waits for further events of a key, or a dict with `duration` and `max_wait`. Default: no wait.
         on_signal: A signal, or a list of signals that must all have a new event. A dict names the parameters that become arguments.
         on_failure, on_success, on_stop, on_exit: Steps or messages that run after the other steps.
         timeout: The duration after which a run is stopped.
@@ -104,7 +105,7 @@ def workflow(function: Callable[..., Any] | None = None, /, **options: Unpack[Wo
         step_concurrency: The maximum number of concurrent steps, and of concurrent iterations in each loop. Default: 20.
         retention: How long finished runs are kept, such as `{"max_age": timedelta(days=90)}`.
         access_control: Who may see, run and change the workflow.
-        step_defaults: Options of `tutti.step` for all steps, except hooks, `cache`, `trigger_rule`, `depends_on_past` and `wait_timeout`.
+        step_defaults: Options of `tutti.step` for all steps, except hooks, `cache`, `limits`, `trigger_rule`, `depends_on_past` and `wait_timeout`.
         shell: The shell of all shell steps, such as "bash -eo pipefail".
         properties, extra: Further fields of `properties` and of `workflow` in the JSON definition.
 

@@ -3,7 +3,7 @@ import { plural } from '../../lib/format';
 import type { Kind } from '../../lib/status';
 
 /** Such a tag stands for a limit in a definition, and changes with it. */
-export const isDefinedByWorkflow = ({ tag }: TagUse) => tag.startsWith('maestro_');
+export const isDefinedByWorkflow = ({ tag }: TagUse) => /^maestro_|tutti:(limit|rate):/.test(tag);
 
 /** Describes a node that is alone in the terms of a cluster. */
 export function clusterOfOne(x: NodeStatus): Cluster {

@@ -36,6 +36,15 @@ class Trigger(TypedDict, total=False):
     params: Mapping[str, Any]
 
 
+class Limit(TypedDict, total=False):
+    """An entry of `limits`. It has a `name`, and `concurrency`, `per_minute` or both."""
+
+    name: str
+    key: str | Sequence[str]
+    concurrency: int
+    per_minute: int
+
+
 class StepOptions(TypedDict, total=False):
     """The options of all kinds of steps. `tutti.step` describes them."""
 
@@ -49,6 +58,7 @@ class StepOptions(TypedDict, total=False):
     timeout: Duration
     failure_mode: Literal["FAIL_AFTER_RUNNING", "FAIL_IMMEDIATELY", "IGNORE_FAILURE"]
     tags: Sequence[str]
+    limits: Limit | Sequence[Limit]
     priority: int
     description: str
     secrets: Mapping[str, str | Mapping[str, Any]]
@@ -96,6 +106,7 @@ class WorkflowOptions(TypedDict, total=False):
     timezone: str
     calendar: Calendar
     start_on: SignalKeys | Sequence[SignalKeys]
+    quiet_period: Duration | Mapping[str, Duration]
     on_signal: str | Sequence[str] | Mapping[str, Sequence[str]]
     on_failure: Hooks
     on_success: Hooks

@@ -123,6 +123,7 @@ def step(function: Callable[..., Any] | None = None, /, **options: Unpack[StepOp
         timeout: The duration after which an attempt is stopped. Default: the server's.
         failure_mode: "FAIL_AFTER_RUNNING" (the default), "FAIL_IMMEDIATELY" or "IGNORE_FAILURE".
         tags: Tags for concurrency limits.
+        limits: Limits such as `{"name": "crm", "key": "customer", "concurrency": 2, "per_minute": 60}`. `key` names an argument. Default: none.
         priority: From -100 to 100. Default: that of the workflow.
         description: Default: the first paragraph of the docstring.
         secrets: Environment variables and their secrets, such as `{"URL": "db/url"}`.

@@ -209,7 +209,7 @@ def _compile(workflow: DeclaredWorkflow, edition: Edition) -> Compiled:
         raise DefinitionError("the option uses needs dynamic=True", location)
     defaults = workflow.settings.get("step_defaults", {})
     check_options(defaults, StepOptions)
-    if per_step := defaults.keys() & {*HOOK_OPTIONS, "depends_on_past", "wait_timeout", "trigger_rule", *CACHE_OPTIONS}:
+    if per_step := defaults.keys() & {*HOOK_OPTIONS, "depends_on_past", "wait_timeout", "trigger_rule", "limits", *CACHE_OPTIONS}:
         raise DefinitionError(f"step_defaults cannot have {min(per_step)}; set it on each step", location)
     try:
         schemas = workflow_schemas(function)

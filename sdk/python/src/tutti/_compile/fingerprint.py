@@ -16,6 +16,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from tutti._api.job import ProjectFile
+from tutti._compile.limits import KEY_PREFIX
 from tutti._project.archive import entry_name
 from tutti._project.layout import list_files
 from tutti._trace.digest import text_digest
@@ -145,7 +146,7 @@ class Fingerprints:
 
     def _arguments(self, node: Node) -> list[Any]:
         files = [_file_name(path, node) for path in project_files(*node.args.values())]
-        return [*((name, self._describe(expr)) for name, expr in node.args.items()), *files]
+        return [*((name, self._describe(expr)) for name, expr in node.args.items() if not name.startswith(KEY_PREFIX)), *files]
 
     def _describe(self, expr: Expr | None) -> Any:
         if isinstance(expr, Literal):

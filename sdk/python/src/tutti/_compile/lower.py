@@ -7,6 +7,7 @@ import json
 from typing import Any
 
 from tutti._compile.forms import NO_TABLE, State, TableOf, is_untrusted, require_whole_blobs, table_literal
+from tutti._compile.limits import key_arguments
 from tutti._compile.names import item_name
 from tutti._compile.reads import may_be_nan
 from tutti._trace.capture import capture, literal
@@ -58,7 +59,8 @@ class _Lowering:
     def run(self) -> list[Node]:
         for node in self._pending:
             try:
-                node.args = self._arguments(node)
+                keys = key_arguments(node, self._workflow_arguments)
+                node.args = self._arguments(node) | {name: self._job_param(expr, node) for name, expr in keys.items()}
             except EncodingError as error:
                 raise DefinitionError(f"cannot pass a value to {node.name or 'the loop'}: {error}", node.location) from None
             self._nodes.append(node)

@@ -6,6 +6,7 @@ import json
 from typing import Any
 
 from tutti._compile.forms import is_untrusted
+from tutti._compile.limits import KEY_PREFIX
 from tutti._compile.lower import constant_value, is_constant
 from tutti._compile.names import Names
 from tutti._compile.reads import Reads, needs_json, table_source
@@ -67,9 +68,10 @@ class PlanWriter:
 
     def write_arguments(self, ignored: list[str]) -> dict[str, Any]:
         """The arguments outside the cache key come last, so that an input which another argument shares stays in the key."""
-        keyed = {name: self.write(expr, name) for name, expr in self._node.args.items() if name not in ignored}
+        args = {name: expr for name, expr in self._node.args.items() if not name.startswith(KEY_PREFIX)}
+        keyed = {name: self.write(expr, name) for name, expr in args.items() if name not in ignored}
         count = len(self.inputs)
-        plans = {name: keyed.get(name) or self.write(expr, name) for name, expr in self._node.args.items()}
+        plans = {name: keyed.get(name) or self.write(expr, name) for name, expr in args.items()}
         self.ignored_inputs = list(self.inputs)[count:]
         return plans
 

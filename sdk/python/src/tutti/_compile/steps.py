@@ -16,6 +16,7 @@ from tutti._compile.code import CachedCall, CodeReferences
 from tutti._compile.entry_module import EntryModule
 from tutti._compile.fingerprint import project_files
 from tutti._compile.forms import State, TableOf
+from tutti._compile.limits import KEY_PREFIX, limits_field
 from tutti._compile.plan import PlanWriter, gathered_steps, plan_text
 from tutti._compile.reads import GATE_PARAM, Reads, may_be_nan, state_code
 from tutti._compile.resources import RESOURCE_OPTIONS, compatible_defaults
@@ -141,6 +142,7 @@ class StepWriter:
             defaults = {name: value for name, value in defaults.items() if name not in ("tags", "failure_mode", *RESOURCE_OPTIONS)}
         defaults = compatible_defaults(defaults, node.options)
         options = node.options if node.driver else defaults | node.options
+        step |= limits_field(node)
         apply_step_options(step, step_type, options)
         if step_type.lower() not in ("worker", *CALLER_TYPES):
             self._edition.apply_to_outputs(step)
@@ -195,6 +197,7 @@ class StepWriter:
         settings = {"function": _text(shown), **({"args": _map(writer.inputs)} if writer.inputs else {}), "runner": {}}
         self.plans[node] = (plan, settings["runner"])
         step["params"] = {"python": _map(settings)}
+        step["params"] |= {name: self._param(expr, node) for name, expr in node.args.items() if name.startswith(KEY_PREFIX)}
         if writer.gathers:
             step["params"][RUN_PARAM] = {"type": "STRING", "expression": _RUN_ADDRESS}
         if node.kind == "python":

@@ -23,9 +23,15 @@ from tutti.errors import DefinitionWarning, EncodingError
 DEFAULT_CONCURRENCY = 20
 _INITIATOR = "params.getFromInstance('INITIATOR_TYPE')"
 
+
+def _quiet_period_json(period: Any) -> dict[str, Any]:
+    return {name: duration_json(value) for name, value in (period if isinstance(period, Mapping) else {"duration": period}).items()}
+
+
 # Options that become a field of `workflow`, and those that become a field of `properties`.
 _FIELDS: dict[str, Callable[[Any], Any]] = {"name": str, "description": str, "tags": tag_list, "timeout": duration_json,
                                             "result_from": str.upper, "fail_on_warning": bool, "calendar": calendar_json,
+                                            "quiet_period": _quiet_period_json,
                                             "renamed_from": lambda ids: [ids] if isinstance(ids, str) else list(ids)}
 _PROPERTIES: dict[str, Callable[[Any], Any]] = {
     "owner": str, "due": str, "step_concurrency": int, "access_control": dict,

@@ -93,6 +93,26 @@ public abstract sealed class Step<S extends Step<S>> permits Task, Loop, Subwork
     return self();
   }
 
+  /** Adds a concurrency or rate limit. */
+  public S limit(Limit limit) {
+    if (!fields.has("limits")) {
+      fields.add("limits", new JsonArray());
+    }
+    JsonArray limits = fields.getAsJsonArray("limits");
+    JsonObject entry = limit.fields.deepCopy();
+    var names = new ArrayList<String>();
+    for (Value<?> value : limit.key) {
+      String name = "tutti_limit_" + limits.size() + "_" + names.size();
+      Json.child(fields, "params").add(name, value.toParam(this));
+      names.add(name);
+    }
+    if (!names.isEmpty()) {
+      entry.addProperty("key", String.join(",", names));
+    }
+    limits.add(entry);
+    return self();
+  }
+
   /** Lets the run continue if this step fails. */
   public S ignoreFailure() {
     fields.addProperty("failure_mode", "IGNORE_FAILURE");

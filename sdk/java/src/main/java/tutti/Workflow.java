@@ -2,6 +2,7 @@ package tutti;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
+import java.time.Duration;
 import java.time.ZoneId;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -124,6 +125,12 @@ public final class Workflow extends Scope {
   /** Lets only the steps without downstream steps decide whether a run succeeds. Teardowns do not count. */
   public Workflow resultFromLeaves() {
     return field("result_from", "LEAVES");
+  }
+
+  /** Makes {@link #startOn} wait until a key has had no event for the duration, but at most {@code maxWait} after its first event. */
+  public Workflow quietPeriod(Duration duration, Duration maxWait) {
+    fields.add("quiet_period", Json.object("duration", duration.toMillis() + "ms", "max_wait", maxWait.toMillis() + "ms"));
+    return this;
   }
 
   /** Sets an entry of the definition's {@code properties}, such as {@code owner}, from maps, lists and scalars. */

@@ -242,6 +242,16 @@ class BuilderTest {
   }
 
   @Test
+  void serverAcceptsLimitsAndQuietPeriods() {
+    var workflow = Workflow.named("limited").quietPeriod(Duration.ofMinutes(1), Duration.ofHours(1));
+    var customer = workflow.param("customer", "acme");
+    workflow.startOn(Map.of("java/changes", Map.of("customer", customer)));
+    var step = workflow.noop("sync").limit(Limit.named("crm").key(customer).concurrency(2).perMinute(60));
+    assertEquals("1", TestNode.CLIENT.push(workflow).version());
+    assertEquals("[{name:crm,concurrency:2,per_minute:60,key:tutti_limit_0_0}]", step.fields.get("limits").toString().replace("\"", ""));
+  }
+
+  @Test
   void serverAcceptsWindowsAndWholeInputs() {
     var workflow = Workflow.named("windowed");
     var week = Window.range(workflow.param("day", "20260101"), -6, 0).gaps().bounds(workflow.param("first", ""), workflow.param("last", ""));

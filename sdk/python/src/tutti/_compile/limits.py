@@ -1,0 +1,56 @@
+"""The option `limits`. The server reads a key from a parameter, so an argument that is a key also becomes one."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Mapping
+from typing import Any
+
+from tutti._api.options import Limit
+from tutti._trace.capture import capture
+from tutti._trace.expr import Expr, Known
+from tutti._trace.graph import Node
+from tutti._values.params import param_name
+from tutti.errors import DefinitionError
+
+KEY_PREFIX = "tutti_limit_"
+
+
+def _keys_of(limit: Mapping[str, Any]) -> list[str]:
+    keys = limit.get("key", [])
+    return list(keys) if isinstance(keys, (list, tuple)) else [keys]
+
+
+def _limits_of(node: Node) -> list[Mapping[str, Any]]:
+    option = node.options.get("limits") or []
+    limits = list(option) if isinstance(option, (list, tuple)) else [option]
+    for limit in limits:
+        if not isinstance(limit, Mapping) or limit.keys() - Limit.__annotations__.keys() or set(map(type, _keys_of(limit))) - {str}:
+            raise DefinitionError('a limit is a dict such as {"name": "crm", "key": "customer", "concurrency": 2, "per_minute": 60}, '
+                                  "where key is the name of an argument", node.location)
+    return limits
+
+
+def key_arguments(node: Node, workflow_arguments: list[str]) -> dict[str, Expr]:
+    """The further parameters of the step. The arguments that are passed to other kinds of steps are parameters already."""
+    found: dict[str, Expr] = {}
+    for key in (key for limit in _limits_of(node) for key in _keys_of(limit) if node.kind in ("python", "worker", "workflow")):
+        parameter = inspect.signature(node.target.function).parameters.get(key)
+        if key in node.args:
+            if node.kind == "python":
+                found[KEY_PREFIX + key] = capture(value.value) if isinstance(value := node.args[key], Known) else value
+        elif parameter and parameter.default is not parameter.empty:
+            found[KEY_PREFIX + key] = capture(parameter.default)
+        elif key not in (*workflow_arguments, *node.options.get("params", ())) and not key.isupper():
+            raise DefinitionError(f"the key {key} of a limit is not an argument of {node.name} or of the workflow; name one of them", node.location)
+    return found
+
+
+def limits_field(node: Node) -> dict[str, Any]:
+    def param(key: str) -> str:
+        if KEY_PREFIX + key in node.args:
+            return KEY_PREFIX + key
+        return key if key.isupper() or (key in node.args and node.kind != "workflow") else param_name(key)
+
+    limits = [{**limit, "key": ",".join(map(param, _keys_of(limit)))} if "key" in limit else dict(limit) for limit in _limits_of(node)]
+    return {"limits": limits} if limits else {}

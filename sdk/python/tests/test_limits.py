@@ -1,0 +1,34 @@
+"""The options `limits` and `quiet_period`."""
+
+import pytest
+import tutti
+from harness import PATIENCE
+from projects import BOTH_MODES
+
+SOURCE = """
+@tutti.step(limits={"name": "NAME", "key": ["customer", "n"], "concurrency": 1, "per_minute": 9})
+def sync(n: int, customer: str = "default") -> str: return customer
+@tutti.step
+def customers() -> list[str]: return ["a", "$b"]
+def main(): return [sync(1), sync(3, "a"), *[sync(3, name) for name in customers()]]
+"""
+
+
+@BOTH_MODES
+def test_an_argument_is_the_key_of_a_limit(node, project, dynamic):
+    assert node.start(project(SOURCE.replace("NAME", f"crm{dynamic}"), dynamic=dynamic)).result(PATIENCE) == ["default", "a", "a", "$b"]
+    prefix = f"tutti:rate:crm{dynamic}:"
+    tags = node.client.request("GET", "/tag-permits?first=200")["elements"]
+    starts = {use["tag"].removeprefix(prefix): use["running"] for use in tags if use["tag"].startswith(prefix)}
+    assert starts == {"default,1": 1, "a,3": 2, "$b,3": 1}
+
+
+def test_a_key_must_be_an_argument(node, project):
+    with pytest.raises(tutti.DefinitionError, match="the key client of a limit"):
+        node.start(project(SOURCE.replace('"customer"', '"client"')))
+
+
+@pytest.mark.parametrize("period", ["5m", {"duration": "5m"}])
+def test_quiet_period(project, period):
+    workflow = project("@tutti.step\ndef load(day): pass\ndef main(day: str): load(day)", start_on={"orders": ["day"]}, quiet_period=period)
+    assert workflow.definition()["workflow"]["quiet_period"] == {"duration": "5m"}

@@ -1,0 +1,92 @@
+#!/usr/bin/env python3
+"""Counts the messages that tags and limits cost on three members, and how the members share them.
+
+    tools/bench/limits.py --bin build/release/bin
+
+Each workload runs one no-op step for each key in each of several loops. Prints one JSON object for each workload.
+The exit code is 1 if a member handles over 40% of the messages of the limited keys, or if a tag without a limit costs messages.
+"""
+import argparse
+import json
+import os
+import re
+import sys
+import tempfile
+import time
+from typing import Any
+
+import nodes
+
+WORKLOADS = {
+    "no_tag": "",
+    "unlimited_tag": "tags: [free]",
+    "limited_keys": "limits: {name: crm, key: customer, concurrency: 1}",
+    "limited_keys_with_rate": "limits: {name: api, key: customer, concurrency: 1, per_minute: 60}",
+    "one_limited_tag": "tags: [shared]",
+}
+
+
+def call(cluster: Any, method: str, path: str, body: str | None = None, kind: str = "application/json") -> Any:
+    status, text = cluster.any(method, f"/api/v3{path}", body, kind)
+    if status != 200:
+        sys.exit(f"{method} {path}: {status} {text[:300]!r}")
+    return json.loads(text or "null")
+
+
+def message_counts(cluster: Any) -> list[float]:
+    pages = [node.call("GET", "/metrics")[1].decode() for node in cluster.nodes]
+    return [sum(map(float, re.findall(r"^tutti_messages_total(?:{.*})? (\S+)", page, re.MULTILINE))) for page in pages]
+
+
+def wait_for_balance(cluster: Any) -> None:
+    for _ in range(600):
+        leaders = [node["leads"] for node in cluster.look()["nodes"]]
+        if max(leaders) - min(leaders) <= 1:
+            return
+        time.sleep(0.5)
+    sys.exit("the members do not lead equal numbers of shards")
+
+
+def measure(cluster: Any, name: str, keys: int, loops: int) -> dict[str, Any]:
+    loop = f"id: each, loop_params: {{customer: {list(range(keys))}}}, jobs: [job: {{id: sync, type: noop, {WORKLOADS[name]}}}]"
+    definition = f"tutti: 1\nworkflow: {{id: {name}, owner: bench, run_strategy: parallel, step_concurrency: 200, jobs: [foreach: {{{loop}}}]}}"
+    call(cluster, "POST", "/workflows/yaml", definition, "application/yaml")
+    before = message_counts(cluster)
+    for _ in range(loops):
+        call(cluster, "POST", f"/workflows/{name}/versions/latest/actions/start", '{"initiator": {"type": "manual"}}')
+    deadline = time.monotonic() + 900
+    for instance in range(1, loops + 1):
+        while (status := call(cluster, "GET", f"/workflows/{name}/instances/{instance}/runs/1")["status"]) != "SUCCEEDED":
+            if status not in ("CREATED", "IN_PROGRESS") or time.monotonic() > deadline:
+                sys.exit(f"instance {instance} of {name} is {status}")
+            time.sleep(0.5)
+    counts = [after - earlier for after, earlier in zip(message_counts(cluster), before, strict=True)]
+    return {"workload": name, "messages_per_step": round(sum(counts) / (keys * loops), 2), "shares": [round(n / sum(counts), 3) for n in counts]}
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("--bin", default="build/release/bin")
+    parser.add_argument("--keys", type=int, default=1000)
+    parser.add_argument("--loops", type=int, default=3)
+    args = parser.parse_args()
+    results = {}
+    with tempfile.TemporaryDirectory(prefix="tutti-limits-") as directory:
+        start_cluster: Any = nodes.Cluster
+        cluster = start_cluster(os.path.join(args.bin, "tuttid"), directory, [])
+        try:
+            call(cluster, "POST", "/tag-permits", '{"tag": "shared", "max_allowed": 1000}')
+            wait_for_balance(cluster)
+            for name in WORKLOADS:
+                results[name] = measure(cluster, name, args.keys, args.loops)
+                print(json.dumps(results[name]), flush=True)
+        finally:
+            for node in cluster.up():
+                node.kill()
+    # The progress reports of loops vary a little between runs.
+    tag_cost = results["unlimited_tag"]["messages_per_step"] - results["no_tag"]["messages_per_step"]
+    sys.exit(int(max(results["limited_keys"]["shares"]) > 0.4 or tag_cost > 0.5))
+
+
+if __name__ == "__main__":
+    main()
