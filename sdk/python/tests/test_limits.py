@@ -18,7 +18,7 @@ def main(): return [sync(1), sync(3, "a"), *[sync(3, name) for name in customers
 def test_an_argument_is_the_key_of_a_limit(node, project, dynamic):
     assert node.start(project(SOURCE.replace("NAME", f"crm{dynamic}"), dynamic=dynamic)).result(PATIENCE) == ["default", "a", "a", "$b"]
     prefix = f"tutti:rate:crm{dynamic}:"
-    tags = node.client.request("GET", "/tag-permits?first=200")["elements"]
+    tags = node.request("GET", "/tag-permits?first=200")["elements"]
     starts = {use["tag"].removeprefix(prefix): use["running"] for use in tags if use["tag"].startswith(prefix)}
     assert starts == {"default,1": 1, "a,3": 2, "$b,3": 1}
 
