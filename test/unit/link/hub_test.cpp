@@ -659,4 +659,10 @@ TEST_CASE("after rotations, only a pinned certificate of a former CA is accepted
   CHECK_FALSE(is_accepted(unpinned));
   unpinned.cross_chain = renewed.cross_chain;
   CHECK_FALSE(is_accepted(unpinned));
+  // A former key cannot introduce another successor.
+  const auto rival = make_successor(first, around_now()).value();
+  auto introduced = member(rival.authority, 2);
+  introduced.authority = current.certificate;
+  introduced.cross_chain = rival.cross_certificate + renewed.cross_chain;
+  CHECK_FALSE(is_accepted(introduced));
 }
