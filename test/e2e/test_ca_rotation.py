@@ -107,7 +107,7 @@ def test_known_clients_outlast_a_rotation_and_unseen_certificates_do_not(tmp_pat
         unseen.process.send_signal(signal.SIGCONT)
         assert unseen.process.wait(PATIENCE) == 1
         assert "has been replaced; restart it" in unseen.log.read_text()
-        node.run("workflow: {id: w, jobs: [job: {id: a, type: shell, script: 'true'}]}")
+        node.run("workflow: {id: w, owner: ana, jobs: [job: {id: a, type: shell, script: 'true'}]}")
         start_executor("unseen")
         assert set(connected(node)) == {"connected", "unseen"}
         call_as_service("offline.pem")
