@@ -238,6 +238,23 @@ def test_a_job_outlives_a_crash_of_its_node(pod_node, start_node, space, shared)
     space.wait_until_empty()
 
 
+def test_a_pod_outlives_rotations_of_the_ca_before_and_after_its_start(pod_node, start_node, space, template, shared):
+    template[1].write_text(template[1].read_text().replace("spec: {", "spec: {schedulingGates: [name: example.com/wait], "))
+    node = pod_node()
+    run = Run(node, pod_job(WORK, **NUMBER))
+    (pod,) = eventually(space.pods)
+    node.tutti("cluster", "rotate-ca")
+    space.api.ok("PATCH", space.path_of(pod), {"spec": {"schedulingGates": None}})
+    wait_for_log(run, "ready")
+    node.tutti("cluster", "rotate-ca", "--overlap", "0s")
+    eventually(lambda: node.log.read_text().count("executors-welcome") == 3)
+    node.stop(signal.SIGKILL)
+    run.node = start_node(*node.options, folder=node.folder)
+    (shared / "continue").touch()
+    run.succeeded()
+    assert (events(shared), len(space.created_pods())) == (["start 1"], 1)
+
+
 def test_jobs_outlive_the_loss_of_any_member(tmp_path, space, template, shared, request):
     request.addfinalizer((minio := Minio(tmp_path)).stop)
     minio.make_bucket("pods")
