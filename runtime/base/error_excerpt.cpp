@@ -147,7 +147,7 @@ std::string whole_statement(const std::vector<output_line>& lines, std::size_t a
     if (line.kind == line_kind::summary)
       continue;
     const auto is_heading = text.ends_with(':')
-                            || (line.kind >= line_kind::symptom
+                            || (line.kind >= line_kind::error
                                 && std::ranges::count(text, ' ') <= heading_spaces_max);
     const auto is_detail = line.is_indented
                            && (line.kind >= line_kind::symptom || line.is_negative);

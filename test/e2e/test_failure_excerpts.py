@@ -39,5 +39,5 @@ def test_the_masked_excerpt_is_shown_beside_the_old_message(start_node: Callable
         assert {run["workflow_id"] for run in node.get(f"/runs?error={words}")["elements"]} == found
     for name in ("plain", "loop"):
         for command in (["why", f"{name}/1"], ["errors", f"{name}/1"], ["runs", name], ["attention", "--match", name]):
-            assert EXCERPT in " ".join(node.tutti(*command).split()), command
+            assert EXCERPT in " ".join(node.tutti(*command).stdout.split()), command
     assert not files_with(node, "correct-horse")
