@@ -24,7 +24,7 @@ SAMPLES = {
     "blob-store": "s3://bucket/values", "s3-endpoint": f"http://{CLOSED}", "s3-encryption": "aws:kms", "steps-max": "1",
     "request-body-max": "64KB",
 }
-TWO_STEPS = "workflow: {id: two, jobs: [{job: {id: a, type: noop}}, {job: {id: b, type: noop}}]}"
+TWO_STEPS = "workflow: {id: two, owner: ana, jobs: [{job: {id: a, type: noop}}, {job: {id: b, type: noop}}]}"
 
 
 def sample(name):
@@ -148,7 +148,7 @@ def test_members_without_options_keep_history_and_files(start_cluster, tmp_path)
 
     cluster = start_cluster(make_node=make_node)
     node = cluster.add("--labels", "new")
-    node.run("workflow: {id: train, jobs: [{job: {id: a, type: shell, script: head -c 5000000 /dev/zero > model.bin,"
+    node.run("workflow: {id: train, owner: ana, jobs: [{job: {id: a, type: shell, script: head -c 5000000 /dev/zero > model.bin,"
              " output_files: [model.bin], node_labels: [new]}}]}")
     assert "model.bin" in cluster[0].tutti("files", "train", 1).stdout
     # Once the surplus run has gone, a sweep has judged the next one, which is old too.
