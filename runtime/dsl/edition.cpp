@@ -56,7 +56,8 @@ bool can_lose_output(const model::step& step) {
   const auto has = [&](const char* name) { return step.params && step.params->contains(name); };
   return model::step_types::runs_job(step.type)
          && (step.sub_type || has("output_files") || has("kubernetes")
-             || (has("copy") && !model::step_types::copy::loads_table(step)));
+             || (has("copy")
+                 && !model::step_types::copy::run_file_target(step, *step.params).empty()));
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the definition

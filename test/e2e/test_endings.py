@@ -42,7 +42,7 @@ def test_a_lost_file_fails_its_step_in_edition_2(host, tmp_path):
     step = job(ENDINGS["lost_file"].script, output_files=["model.bin"])
     (source := tmp_path / "strict.yaml").write_text(json.dumps({"tutti": 2, "workflow": {"id": "strict", "jobs": [step]}}))
     host.tutti("push", source)
-    host.tutti("start", "strict")
+    host.tutti("run", "strict", code=None)
     eventually(lambda: host.get("/workflows/strict/instances/1/runs/1/status")["status"] == "FAILED")
     assert "Cannot store the output file [model.bin]" in json.dumps(host.get("/workflows/strict/instances/1/runs/1/why"))
 
@@ -56,7 +56,7 @@ def test_the_logs_of_a_member_are_as_durable_as_the_blob_store(start_node, tmp_p
     shutil.rmtree(node.data / "ended")
     for run.node in (start_node(folder=restore(tmp_path / "backups", tmp_path / "restored")), start_node(*node.options, folder=node.folder)):
         assert run.log() == LONG_LOG
-        assert "short" in run.log("b")
+        assert "short" in run.node.tutti("logs", run.name, 1, "b", "-o", "text").stderr
     assert len(list(store.glob(f"{run.name}/*/*"))) == 1
     delete_workflow(run.node, run.name)
     eventually(lambda: not list(store.glob(f"{run.name}/*/*")))

@@ -144,6 +144,17 @@ private:
   }
 };
 
+void start_and_interrupt(pod_world& pods) {
+  pods.start_job();
+  pods.run_job();
+  CHECK(pods.launches.at(0).lease_ms == job_lease::default_ms);
+  pods.interrupt_job();
+  pods.change_leader();
+  pods.interrupt_job();
+  CHECK(pods.attempts("a") == "#1 RUNNING");
+  CHECK(pods.deleted.empty());
+}
+
 bool includes(const std::string& text, std::string_view part) {
   return text.find(part) != std::string::npos;
 }
@@ -226,26 +237,25 @@ TEST_CASE("the job of a container that has terminated is given up, also by a new
 
 TEST_CASE("a job that a signal to its pod has stopped waits for the cause") {
   pod_world pods;
-  pods.start_job();
-  pods.run_job();
-  CHECK(pods.launches.at(0).lease_ms == job_lease::default_ms);
-  pods.interrupt_job();
-  pods.change_leader();
-  pods.interrupt_job();
-  CHECK(pods.attempts("a") == "#1 RUNNING");
-  CHECK(pods.deleted.empty());
-  SUBCASE("which the final status has") {
-    pods.report_pod(pod_phase::gone, "Evicted: ephemeral storage");
-    CHECK(includes(boost::json::serialize(pods.step_view("a", 1)), "stop. Evicted: ephemeral"));
-  }
-  SUBCASE("for a limited time") {
-    pods.pass(30);
-    CHECK(pods.attempts("a").starts_with("#1 PLATFORM_FAILED"));
-  }
-  SUBCASE("unless the step is stopped") {
-    pods.stop();
-    CHECK(pods.run() == "STOPPED");
-  }
+  start_and_interrupt(pods);
+  pods.report_pod(pod_phase::gone, "Evicted: ephemeral storage");
+  CHECK(includes(boost::json::serialize(pods.step_view("a", 1)), "stop. Evicted: ephemeral"));
+  CHECK(pods.deleted.size() == 1);
+}
+
+TEST_CASE("the wait for the final status of a pod is limited") {
+  pod_world pods;
+  start_and_interrupt(pods);
+  pods.pass(30);
+  CHECK(pods.attempts("a").starts_with("#1 PLATFORM_FAILED"));
+  CHECK(pods.deleted.size() == 1);
+}
+
+TEST_CASE("a stop ends the wait for the final status of a pod") {
+  pod_world pods;
+  start_and_interrupt(pods);
+  pods.stop();
+  CHECK(pods.run() == "STOPPED");
   CHECK(pods.deleted.size() == 1);
 }
 

@@ -18,9 +18,18 @@ from tutti._project.workspace import parse_toml, read_pyproject
 from tutti.errors import DefinitionWarning, TuttiError
 
 
-def _loads_table(params: Mapping[str, Any]) -> bool:
+def _copy_target(params: Mapping[str, Any]) -> dict[str, Any]:
     target = settings.get("to") if isinstance(settings := params.get("copy"), dict) else None
-    return isinstance(target, dict) and ("table" in target or (isinstance(target.get("format"), str) and target["format"] == "delta"))
+    return target if isinstance(target, dict) else {}
+
+
+def _loads_table(params: Mapping[str, Any]) -> bool:
+    return "table" in (target := _copy_target(params)) or (isinstance(target.get("format"), str) and target["format"] == "delta")
+
+
+def _writes_run_file(params: Mapping[str, Any]) -> bool:
+    target = _copy_target(params)
+    return "path" in target and "connection" not in target and not (isinstance(target["path"], str) and target["path"].startswith("/"))
 
 
 class Edition(NamedTuple):
@@ -50,7 +59,7 @@ class Edition(NamedTuple):
             step |= {"strict_template": True} if self.checks_templates else {}
         elif self.evolves_tables and step["type"] == "Copy" and _loads_table(params):
             step["params"]["copy"]["value"].setdefault("evolve", {"type": "BOOLEAN", "value": True})
-        if self.requires_outputs and ("sub_type" in step or ("copy" in params and not _loads_table(params))):
+        if self.requires_outputs and ("sub_type" in step or (step["type"] == "Copy" and _writes_run_file(params))):
             step["strict_outputs"] = True
 
     def apply_to_outputs(self, step: dict[str, Any]) -> None:
