@@ -10,7 +10,9 @@ function SettingRow({ setting }: { setting: Setting }) {
   const until = needs_restart ? ' until its restart' : ' until it responds';
   const exceptions = members
     .filter((member) => member.value !== value)
-    .map((member) => `n${member.node} uses ${member.value || 'none'}${member.pending ? until : ''}`);
+    .map(
+      (member) => `n${member.node} uses ${member.value || 'none'}${member.pending ? until : ''}`,
+    );
   return (
     <tr>
       <td title={description}>
