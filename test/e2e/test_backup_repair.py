@@ -16,13 +16,14 @@ def state_of(node):
 def test_changed_files_are_replaced(start_node, tmp_path):
     place = tmp_path / "backups"
     node = start_node("--shards", 2, "--backup-to", place, "--backup-interval", "1s")
+    backup_after(node, 0)
     name = Blobs(node, new_instance(node, "orders")).store(content(3000))
     backup_after(node, time.time() * 1000)
     for file in place.glob("sets/1/*/[0-9a-f]*"):
         file.write_bytes(file.read_bytes()[::-1])
     copy = place / "sets/1/blobs" / name
     eventually(lambda: copy.exists() and copy.read_bytes() == content(3000) and state_of(node)["damage"]["repaired"])
-    assert "Repaired damage" in node.tutti("backup", "status").stdout
+    assert "Repaired damage" in node.tutti("backup", "status", "-o", "text").stdout
     assert (restore(place, tmp_path / "new") / "data/blobs/orders/1" / name).read_bytes() == content(3000)
     assert "is intact" in offline(tmp_path, "verify", place, code=4)
 

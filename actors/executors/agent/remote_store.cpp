@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <future>
 
 namespace tutti::actors {
 
@@ -28,13 +29,18 @@ result<std::int64_t> remote_store::size_of(const model::blob_scope& scope,
 status remote_store::read_pieces(const model::blob_scope& scope, const std::string& sha256,
                                  std::int64_t offset, std::int64_t length,
                                  const std::function<status(const store_reply&)>& sink) {
+  std::future<result<store_reply>> next;
   for (auto end = offset + length; offset < end;) {
-    const auto reply = TUTTI_TRY(
-      call_({.scope = scope, .sha256 = sha256, .offset = offset, .size = end - offset}));
-    if (auto taken = sink(reply); !taken || reply.bytes.empty())
-      return taken;
+    const auto rest = [&] {
+      return store_call{.scope = scope, .sha256 = sha256, .offset = offset, .size = end - offset};
+    };
+    const auto reply = TUTTI_TRY(next.valid() ? next.get() : call_(rest()));
     offset += std::ssize(reply.bytes);
-    end = std::min(end, reply.size);
+    end = reply.bytes.empty() ? offset : std::min(end, reply.size);
+    // The next piece travels while this one is written.
+    if (offset < end)
+      next = std::async(std::launch::async | std::launch::deferred, std::cref(call_), rest());
+    TUTTI_TRY(sink(reply));
   }
   return unit{};
 }

@@ -136,8 +136,12 @@ status blob_service::fetch(const model::blob_scope& scope, const std::string& sh
     if (stopping_)
       return error{ec::unavailable, "this node is shutting down"};
     const auto bytes = TUTTI_TRY(read_range(blob, offset, piece_bytes, blob.size));
+    // A large blob is checked on another core while it is written.
+    const auto policy = blob.size > piece_bytes ? std::launch::async | std::launch::deferred
+                                                : std::launch::deferred;
+    auto checked = std::async(policy, [&] { check.add(bytes); });
     TUTTI_TRY(write_fully(fd, "a copy of blob " + sha256, bytes));
-    check.add(bytes);
+    checked.get();
   }
   if (!check.matches())
     return count_failure(blob_data_lost(scope, sha256, "its bytes have another digest"));

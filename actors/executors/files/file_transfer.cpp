@@ -16,7 +16,8 @@ namespace {
 
 status overwrite_with_blob(int fd, engine::blob_client& blobs, const model::blob_scope& scope,
                            const std::string& sha256) {
-  if (::ftruncate(fd, 0) != 0 || ::lseek(fd, 0, SEEK_SET) != 0)
+  // Only for a retry, because ext4 flushes a truncated file when it is closed.
+  if (::lseek(fd, 0, SEEK_END) != 0 && (::ftruncate(fd, 0) != 0 || ::lseek(fd, 0, SEEK_SET) != 0))
     return worker::io_error("cannot write it", errno);
   return blobs.fetch(scope, sha256, fd);
 }
