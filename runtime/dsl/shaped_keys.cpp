@@ -445,8 +445,9 @@ constexpr shaped_key all_shaped_keys[] = {
    .help = "How many jobs with this limit run at a time or start per minute, for each value of key",
    .example = "{name: crm, concurrency: 2}",
    .schema = "{anyOf: [&limit {type: object, required: [name], additionalProperties: false, "
-             "properties: {name: {type: string}, key: {type: [string, array]}, concurrency: {type: "
-             "integer}, per_minute: {type: integer}}}, {type: array, items: *limit}]}",
+             "properties: {name: {type: string}, key: {anyOf: [{type: string}, {type: array, "
+             "items: {type: string}}]}, concurrency: {type: integer}, per_minute: {type: "
+             "integer}}}, {type: array, items: *limit}]}",
    .is_strict_only = true},
   {.name = "generated",
    .scope = key_scope::any_job,
