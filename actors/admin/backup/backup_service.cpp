@@ -203,7 +203,10 @@ result<boost::json::object> backup_service::start_backup(const std::string& loca
       return error{ec::unavailable, "this node is shutting down"};
     return unit{};
   };
-  return start_task({{"kind", "backup"}, {"to", (*target)->describe({})}}, *target,
+  // With its settings, so that a client can list the backups there.
+  const auto shown = (*target)->describe({})
+                     + location.substr(config::without_s3_settings(location).size());
+  return start_task({{"kind", "backup"}, {"to", shown}}, *target,
                     [this, target = *target, retention_ms,
                      check_cancelled]() -> result<boost::json::object> {
                       node_source source{node_, replicas_, stopping_};
