@@ -260,7 +260,7 @@ def test_the_lists_of_a_member_have_the_project_and_what_others_share(node, team
         node.ok("POST", "/workflows", definition(name, properties=properties))
         node.tutti("pause", name)
     assert [row["workflow_id"] for row in member.get(f"/workflows?q={team}")["elements"]] == names
-    command = ["attention", "--match", team, "-n", "2", "--json"]
+    command = ["attention", "--match", team, "-n", "2", "-o", "json"]
     first = json.loads(node.tutti(*command, "--all", token=member.token).stdout)
     rest = json.loads(node.tutti(*command, "--after", first["page_info"]["end_cursor"], token=member.token).stdout)
     assert [row["workflow_id"] for row in first["elements"] + rest["elements"]] == names

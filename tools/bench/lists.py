@@ -75,7 +75,7 @@ def main() -> None:
         node = nodes.Node(f"{args.bin}/tuttid", f"{directory}/data", nodes.Seat(), ["--login", "required", "--sandbox", "off"])
         node.start()
         try:
-            command = [f"{args.bin}/tutti", "token", "create", "--data", node.folder, "--for", "ana", "--admin", "--purpose", "bench", "--json"]
+            command = [f"{args.bin}/tutti", "token", "create", "--data", node.folder, "--for", "ana", "--admin", "--purpose", "bench", "-o", "json"]
             measure(node, json.loads(subprocess.check_output(command))["token"], args.projects)
         finally:
             node.kill()

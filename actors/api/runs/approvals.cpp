@@ -191,7 +191,7 @@ engine::views::json_result list_open_approvals(const api_deps& deps, const reque
   query.cursor = filters.text("cursor");
   TUTTI_TRY(filters.check());
   auto rows = deps.rows;
-  rows.visible = visibility_in(req.environment, req.rights);
+  limit_to_caller(rows, req);
   auto page = engine::views::survey::open_approvals(rows, query, approver_check_for(req));
   if (const auto failure = req.rights ? req.rights->failure() : std::nullopt)
     return *failure;

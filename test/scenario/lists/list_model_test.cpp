@@ -25,7 +25,7 @@ void add_random_workflows(list_world& w, std::mt19937& random, int count) {
        .name = pick({"load", "Monthly revenue of all regions", "Monthly revenue of all stores"}),
        .tag = pick({"daily", "Gold"}),
        .viewers = {pick({"group:BI", "user:tom", "user:tom", "user:tom"})},
-       .minute = static_cast<int>(random() % 60),
+       .minute = static_cast<int>(stable_hash(id) % 60), // A change would leave a gap.
        .is_active = !id.ends_with('7')});
     if (!id.ends_with('7') && random() % 2 == 0)
       w.start(id);
@@ -68,6 +68,10 @@ std::map<std::string, lines> filter_all(const list_world& w, const list_caller& 
   for (const auto& [id, one] : w.workflows) {
     if (w.shows(caller, resource::signal, id + "/out"))
       lists["signals"].insert(id + "/out");
+    const auto has_event = one.is_active && !id.ends_with('3');
+    if (lists["signals"].contains(id + "/out")
+        && (has_event || w.shows(caller, resource::workflow, id)))
+      lists["catalog"].insert(id + "/out");
     if (!w.shows(caller, resource::workflow, id) || !passes(one, filter))
       continue;
     const auto is_production = model::environment_of(id).empty();
@@ -76,7 +80,7 @@ std::map<std::string, lines> filter_all(const list_world& w, const list_caller& 
     if (is_production)
       lists["datasets"].insert(list_world::table_of(id));
     if (is_production && id.ends_with('3'))
-      lists["attention"].insert(id);
+      lists["attention"].insert("failed" + id);
     for (const auto& [name, run] : read.last_runs(id, 100)) {
       const auto line = fmt::format("{}/{}", id, name.instance_id);
       lists["runs"].insert(line);
@@ -120,13 +124,14 @@ std::multimap<std::string, lines> read_lists(const shard_reader& rows, survey::q
   if (request.filter == survey::workflow_filter{}) {
     add("signals", {"name"}, [&](const auto& page) { return signal_names(rows, page); });
     for (const auto datasets : {false, true})
-      add(datasets ? "datasets" : "signals", {"name"}, [&](const auto& page) {
+      add(datasets ? "datasets" : "catalog", {"name"}, [&](const auto& page) {
         return survey::data_catalog(
           rows, {.lists_datasets = datasets, .first = 7, .cursor = page.cursor, .now = page.now});
       });
   }
   request.first = 1;
-  add("attention", {"workflow_id"}, [&](const auto& page) { return attention_page(rows, page); });
+  add("attention", {"kind", "workflow_id"},
+      [&](const auto& page) { return attention_page(rows, page); });
   request.first = 1000;
   request.next_only = true;
   add("starts", {"workflow_id"}, [&](const auto& page) { return starts(rows, page); });

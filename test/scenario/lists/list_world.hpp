@@ -40,13 +40,16 @@ public:
   std::map<std::string, listed_workflow> workflows;
 
   void add(const listed_workflow& one) {
+    const auto output
+      = R"([{"name":")" + one.id
+        + R"(/out","params":{"n":{"type":"LONG","expression":"workflow_instance_id"}}}])";
     auto request = definition(
       fmt::format("name: {}\n{}", one.name, one_job()),
       {.workflow = one.id,
        .retry = {{"a", R"({"error_retry_limit":0})"}},
        .time_triggers = fmt::format(R"([{{"type":"CRON","cron":"{} * * * *"}}])", one.minute),
        .is_active = one.is_active,
-       .outputs = {{"a", fmt::format(R"([{{"name":"{}/out"}}])", one.id)}}});
+       .outputs = {{"a", output}}});
     request.workflow.tags.emplace().emplace_back().name = one.tag;
     request.properties->owner->name = one.owner;
     request.properties->access_control.emplace().view = one.viewers;

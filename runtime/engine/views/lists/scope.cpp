@@ -116,6 +116,13 @@ prefix_set find_scope(reader& read, shard_no shard, const workflow_filter& filte
            : scope;
 }
 
+prefix_set scope_of_steps(reader& read, const workflow_filter& filter) {
+  std::vector<std::string> prefixes{"maestro_"};
+  for (shard_no shard = 0; shard < read.from.shards; ++shard)
+    std::ranges::copy(read.scope(shard, filter).prefixes(), std::back_inserter(prefixes));
+  return prefix_set{std::move(prefixes)};
+}
+
 posting_list ended_postings(reader& read, shard_no shard, model::run_status ended_as,
                             const query& request) {
   const auto projects = few_projects_of(read.scope(shard, request.filter));

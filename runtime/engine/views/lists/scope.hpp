@@ -22,6 +22,9 @@ status scan_scope(const row_reader& shard, std::string_view prefix, const prefix
 /// `reader::scope` keeps the result.
 prefix_set find_scope(reader& read, shard_no shard, const workflow_filter& filter);
 
+/// For an index by workflow ID that is in the shards of the steps. Includes all iterations.
+prefix_set scope_of_steps(reader& read, const workflow_filter& filter);
+
 /// The index rows with this prefix of the runs that finished in [since, until).
 struct posting_range {
   std::string prefix;

@@ -81,7 +81,8 @@ std::optional<std::string>
 each_open_approval(reader& read, const query& asked,
                    const std::function<bool(const open_approval&)>& visit) {
   merged_scan scan{read};
-  scan.add_all(open_approvals_prefix(), suffix_after_approval(asked.cursor).value_or(""));
+  scan.add_names(open_approvals_prefix(), scope_of_steps(read, asked.filter),
+                 suffix_after_approval(asked.cursor).value_or(""));
   auto cursor = asked.cursor;
   while (const auto at = scan.next()) {
     const auto approval = read.take(model::decode<open_approval>(at->value));

@@ -76,7 +76,7 @@ private:
     merged_scan scan{read_};
     // A paused attempt is in the shard of its step.
     if (prefix == "b")
-      scan.add_all(prefix);
+      scan.add_names(prefix, scope_of_steps(read_, asked_.filter));
     else
       scan.add_workflows(prefix, asked_.filter);
     std::map<std::string, std::size_t> seen;
@@ -333,7 +333,7 @@ private:
   /// Reads one row for each workflow and shard, however many steps wait.
   void add_recorded_stalls(std::string_view reason) {
     merged_scan scan{read_};
-    scan.add_all(stall_prefix(reason));
+    scan.add_names(stall_prefix(reason), scope_of_steps(read_, asked_.filter));
     while (const auto at = scan.next()) {
       scan.skip_id(*at);
       const auto row = read_.take(model::decode<stall_row>(at->value));
