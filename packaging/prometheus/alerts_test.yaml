@@ -137,20 +137,20 @@ tests:
         exp_samples: [{labels: '{alertname="TuttiServerErrors", job="tutti-bad"}', value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'tutti_audit_evicted_entries_total{job="tutti-bad", instance="a"}', values: '0+5x70'}
-      - {series: 'tutti_audit_evicted_entries_total{job="tutti-good", instance="a"}', values: '5x70'}
-    promql_expr_test:
-      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
-        eval_time: 1h
-        exp_samples: [{labels: '{alertname="TuttiAuditLogFull", job="tutti-bad", instance="a"}', value: 1}]
-  - interval: 1m
-    input_series:
       - {series: 'tutti_credentials_expiring{job="tutti-bad", instance="a", kind="tls-cert"}', values: '1x70'}
       - {series: 'tutti_credentials_expiring{job="tutti-good", instance="a", kind="tls-cert"}', values: '0x70'}
     promql_expr_test:
       - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
         eval_time: 1h
         exp_samples: [{labels: '{alertname="TuttiCredentialExpiring", job="tutti-bad", kind="tls-cert"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_audit_evicted_entries_total{job="tutti-bad", instance="a"}', values: '0+5x70'}
+      - {series: 'tutti_audit_evicted_entries_total{job="tutti-good", instance="a"}', values: '5x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiAuditLogFull", job="tutti-bad", instance="a"}', value: 1}]
   - interval: 1m
     input_series:
       - {series: 'tutti_audit_omitted_entries_total{job="tutti-bad", instance="a"}', values: '0+5x70'}
