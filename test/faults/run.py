@@ -99,7 +99,7 @@ def one_seed(asked, seed, folder):
                 raise RuntimeError(f"a definition is refused: {answer}")
         load = history.Load(cluster, ["chain"] * 9 + ["loop"], asked.rate, 6, patience=90)
         jobs = history.Load(
-            cluster, ["job"], 3, 2, patience=90,
+            cluster, ["job"], asked.job_rate, 2, patience=90,
             params=lambda name, request: {
                 "ticket": {"value": request, "type": "STRING"},
                 "nap": {"value": dice.choice(["0.05", "0.5", "2", "5"]), "type": "STRING"}})
@@ -139,6 +139,7 @@ def main():
     parser.add_argument("--seeds", type=seeds_of, default=range(1, 2), help="FIRST..LAST")
     parser.add_argument("--faults", type=int, default=8, help="for each seed")
     parser.add_argument("--rate", type=float, default=60, help="starts a second")
+    parser.add_argument("--job-rate", type=float, default=3, help="starts of shell steps a second")
     parser.add_argument("--shards", type=int, default=16)
     parser.add_argument("--kinds", type=lambda x: x.split(","), help="only these faults")
     parser.add_argument("--option", action="append", default=[], help="of tuttid, as --name=value")

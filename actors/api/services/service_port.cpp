@@ -108,6 +108,7 @@ private:
   /// of shard 0.
   void refresh_trust(std::chrono::milliseconds backoff) {
     std::vector<client_certificate> connected;
+    connected.reserve(links_.size());
     for (const auto& [number, x] : links_)
       connected.push_back(x->certificate);
     deps_.in_background([this, backoff, connected = std::move(connected), box = box_,
