@@ -17,11 +17,12 @@ from typing import Any
 
 import nodes
 
+# The first one runs with even leadership. Later, the balancer moves leaders by the load of earlier workloads.
 WORKLOADS = {
-    "no_tag": "",
-    "unlimited_tag": "tags: [free]",
     "limited_keys": "limits: {name: crm, key: customer, concurrency: 1}",
     "limited_keys_with_rate": "limits: {name: api, key: customer, concurrency: 1, per_minute: 60}",
+    "no_tag": "",
+    "unlimited_tag": "tags: [free]",
     "one_limited_tag": "tags: [shared]",
 }
 
@@ -61,7 +62,8 @@ def measure(cluster: Any, name: str, keys: int, loops: int) -> dict[str, Any]:
                 sys.exit(f"instance {instance} of {name} is {status}")
             time.sleep(0.5)
     counts = [after - earlier for after, earlier in zip(message_counts(cluster), before, strict=True)]
-    return {"workload": name, "messages_per_step": round(sum(counts) / (keys * loops), 2), "shares": [round(n / sum(counts), 3) for n in counts]}
+    return {"workload": name, "messages_per_step": round(sum(counts) / (keys * loops), 2), "shares": [round(n / sum(counts), 3) for n in counts],
+            "leaders": [node["leads"] for node in cluster.look()["nodes"]]}
 
 
 def main() -> None:

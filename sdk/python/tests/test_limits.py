@@ -1,9 +1,10 @@
 """The options `limits` and `quiet_period`."""
 
 import pytest
-import tutti
 from harness import PATIENCE
 from projects import BOTH_MODES
+
+import tutti
 
 SOURCE = """
 @tutti.step(limits={"name": "NAME", "key": ["customer", "n"], "concurrency": 1, "per_minute": 9})
