@@ -141,9 +141,11 @@ def test_members_without_options_keep_history_and_files(start_cluster, tmp_path)
         if "--join" in options:
             return Node(folder, *options)
         past = Node(folder, "--shards", 4, *policy, prefix=Clock(tmp_path).prefix(time.time() - 100 * 86_400))
-        for name in names * 2:
-            past.run(TWO_STEPS.replace("two", name))
-        past.stop()
+        try:
+            for name in names * 2:
+                past.run(TWO_STEPS.replace("two", name))
+        finally:
+            past.stop()
         return Node(folder, *options, *policy)
 
     cluster = start_cluster(make_node=make_node)
