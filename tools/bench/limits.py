@@ -3,7 +3,7 @@
 
     tools/bench/limits.py --bin build/release/bin
 
-Each workload runs one no-op step for each key in each of several loops. Prints one JSON object for each workload.
+Each workload is a loop of no-op steps, in which neighbors compete for a key. Prints one JSON object for each workload.
 The exit code is 1 if a member handles over 40% of the messages of the limited keys, or if a tag without a limit costs messages.
 """
 import argparse
@@ -17,7 +17,7 @@ from typing import Any
 
 import nodes
 
-# The first one runs with even leadership. Later, the balancer moves leaders by the load of earlier workloads.
+STEPS = 4096  # A loop places 64 iterations in each shard, so a shorter one would favor some members by itself.
 WORKLOADS = {
     "limited_keys": "limits: {name: crm, key: customer, concurrency: 1}",
     "limited_keys_with_rate": "limits: {name: api, key: customer, concurrency: 1, per_minute: 60}",
@@ -48,21 +48,20 @@ def wait_for_balance(cluster: Any) -> None:
     sys.exit("the members do not lead similar numbers of shards")
 
 
-def measure(cluster: Any, name: str, keys: int, loops: int) -> dict[str, Any]:
-    loop = f"id: each, loop_params: {{customer: {list(range(keys))}}}, jobs: [job: {{id: sync, type: noop, {WORKLOADS[name]}}}]"
-    definition = f"tutti: 1\nworkflow: {{id: {name}, owner: bench, run_strategy: parallel, step_concurrency: 200, jobs: [foreach: {{{loop}}}]}}"
+def measure(cluster: Any, name: str, keys: int) -> dict[str, Any]:
+    customers = [step * keys // STEPS for step in range(STEPS)]
+    loop = f"id: each, loop_params: {{customer: {customers}}}, jobs: [job: {{id: sync, type: noop, {WORKLOADS[name]}}}]"
+    definition = f"tutti: 1\nworkflow: {{id: {name}, owner: bench, run_strategy: parallel, step_concurrency: 500, jobs: [foreach: {{{loop}}}]}}"
     call(cluster, "POST", "/workflows/yaml", definition, "application/yaml")
     before = message_counts(cluster)
-    for _ in range(loops):
-        call(cluster, "POST", f"/workflows/{name}/versions/latest/actions/start", '{"initiator": {"type": "manual"}}')
+    call(cluster, "POST", f"/workflows/{name}/versions/latest/actions/start", '{"initiator": {"type": "manual"}}')
     deadline = time.monotonic() + 900
-    for instance in range(1, loops + 1):
-        while (status := call(cluster, "GET", f"/workflows/{name}/instances/{instance}/runs/1")["status"]) != "SUCCEEDED":
-            if status not in ("CREATED", "IN_PROGRESS") or time.monotonic() > deadline:
-                sys.exit(f"instance {instance} of {name} is {status}")
-            time.sleep(0.5)
+    while (status := call(cluster, "GET", f"/workflows/{name}/instances/1/runs/1")["status"]) != "SUCCEEDED":
+        if status not in ("CREATED", "IN_PROGRESS") or time.monotonic() > deadline:
+            sys.exit(f"the run of {name} is {status}")
+        time.sleep(0.5)
     counts = [after - earlier for after, earlier in zip(message_counts(cluster), before, strict=True)]
-    return {"workload": name, "messages_per_step": round(sum(counts) / (keys * loops), 2), "shares": [round(n / sum(counts), 3) for n in counts],
+    return {"workload": name, "messages_per_step": round(sum(counts) / STEPS, 2), "shares": [round(n / sum(counts), 3) for n in counts],
             "leaders": [node["leads"] for node in cluster.look()["nodes"]]}
 
 
@@ -70,7 +69,6 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--bin", default="build/release/bin")
     parser.add_argument("--keys", type=int, default=1000)
-    parser.add_argument("--loops", type=int, default=3)
     args = parser.parse_args()
     results = {}
     with tempfile.TemporaryDirectory(prefix="tutti-limits-") as directory:
@@ -80,7 +78,7 @@ def main() -> None:
             call(cluster, "POST", "/tag-permits", '{"tag": "shared", "max_allowed": 1000}')
             wait_for_balance(cluster)
             for name in WORKLOADS:
-                results[name] = measure(cluster, name, args.keys, args.loops)
+                results[name] = measure(cluster, name, args.keys)
                 print(json.dumps(results[name]), flush=True)
         finally:
             for node in cluster.up():
