@@ -313,3 +313,13 @@ def test_the_next_pod_gets_the_external_id(start_node, space, lost):
     else:
         space.finish(first, exit_code=1)
     assert {"name": "TUTTI_EXTERNAL_ID", "value": "job-1"} in space.run_next()["spec"]["containers"][0]["env"]
+
+
+def test_the_blob_store_gets_the_whole_log_of_a_pod(start_node, space, tmp_path):
+    node = start_node(*space.options, "--blob-store", tmp_path)
+    start(node)
+    log = OUTPUT + "".join(f"{number}\n" for number in range(300_000))
+    space.finish(space.run_next(), log=log)
+    assert result(node)[0] == "SUCCEEDED"
+    assert attempt(node)["params"]["rows"]["evaluated_result"] == 5
+    assert node.tutti("logs", "pod", "latest", "work", "-o", "text").stdout.split() == log.split()

@@ -336,4 +336,5 @@ def test_a_plain_pod_keeps_an_output_from_a_rotated_log_and_stores_its_log(start
     eventually(lambda: (shared / "printed").exists() and list(space.api.folder.glob(f"log/pods/*{name}*/*/0.log.*")))
     (shared / "continue").touch()
     assert attempt_of(run.succeeded())["params"]["rows"]["evaluated_result"] == 5
-    assert run.log().split()[-5000:] == [str(number) for number in range(1, 5001)]
+    (newest,) = space.api.folder.glob(f"log/pods/*{name}*/*/0.log")
+    assert run.log().split() == [line.split()[-1] for line in newest.read_text().splitlines()]

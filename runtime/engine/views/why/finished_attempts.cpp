@@ -45,13 +45,19 @@ std::string failed_loop_detail(const shard_reader& from, const step_state& attem
          + ")" + loop_remarks(loop) + (example.empty() ? "" : "; " + example);
 }
 
+/// Unlike that of a process, the stored message of a plain pod does not quote its log.
+std::string failure_with_error(const step_state& attempt) {
+  return with_detail(failure_message(attempt),
+                     attempt.pod && attempt.failure ? attempt.failure->excerpt : std::string{});
+}
+
 } // namespace
 
 void in_back_off(reason& out, const step_state& attempt) {
   out.waits_for = "retry";
   out.message = with_detail("attempt " + std::to_string(attempt.attempt) + " finished as "
                               + std::string{to_string(attempt.state.status)},
-                            failure_message(attempt));
+                            failure_with_error(attempt));
   const auto left = retries_left(attempt.retry, attempt.state.status);
   out.message += "; " + number(left, "retry", "retries") + " left";
   out.code = failure_code(attempt);
@@ -66,7 +72,7 @@ void in_back_off(reason& out, const step_state& attempt) {
 void explain_finished(reason& out, const shard_reader& from, const step_state& attempt) {
   const auto status = attempt.state.status;
   const auto lead = "finished as " + std::string{to_string(status)};
-  const auto detail = status == step_status::succeeded ? std::string{} : failure_message(attempt);
+  const auto detail = status == step_status::succeeded ? std::string{} : failure_with_error(attempt);
   const auto has_failed = !model::is_complete(status)
                           || status == step_status::completed_with_error;
   out.code = has_failed ? failure_code(attempt) : reason_code{wait_reason::completed};
