@@ -62,6 +62,15 @@ def test_rows_feed_a_loop_and_a_preview(node, postgres, dwh):
     assert attempt(node, "sql-rows")["artifacts"]["tutti_data"]["preview"]["rows"] == [["it's $1", "1"], ["${", "2"]]
 
 
+def test_long_columns_feed_a_loop(node):
+    store_connection(node, "sql-long", "sqlite:///:memory:")
+    query = "with recursive t(n) as (select 1 union all select n + 1 from t where n < 300) select n, printf('%03000d', n) as padded from t"
+    loop = "    - foreach: {id: each, loop_rows: {n: '${n@work}', padded: '${padded@work}'}, jobs: [job: {id: use, type: noop}]}"
+    node.run(workflow("sql-long", f'sql: {{connection: sql-long, query: "{query}"}}', "dag: sequential") + loop)
+    found = node.get("/workflows/sql-long/instances/1/runs/1/steps/each/iterations/outputs?first=1000")["elements"]
+    assert [element["loop_params"] for element in found] == [{"n": n, "padded": f"{n:03000}"} for n in range(1, 301)]
+
+
 def test_a_null_reaches_later_steps_only_as_a_default(node):
     def query(name, column):
         return f"{{id: {name}, sql: {{connection: sql-memory, result: row, query: 'select {column}'}}}}"

@@ -48,6 +48,7 @@ BENCHMARKS = {
     "sandbox": script("shell.py --sandbox --rounds 5", 50),
     "fair-share": script("fair_share.py --trials 3", 60),
     "deploy": script("deploy.py", 30),
+    "long-loops": script("long_loops.py", 300),
     "plan": script("plan.py", 120),
     "python-mixed": script("python.py --workloads mixed", 250),
     "python": script("python.py --workloads chain,fan_out --systems tutti,tutti-reuse,prefect", 90),

@@ -35,7 +35,7 @@ def hours() -> list[str]:
 
 work = tutti.job("NoOp").named("work")
 
-@tutti.workflow
+@tutti.workflow(step_concurrency=1000)
 def bench() -> None:
     for hour in tutti.each(hours(), name="each", concurrency=1000):
         work(at=hour)
@@ -47,7 +47,7 @@ def loop(lists: dict[str, Any], body: dict[str, Any] = NOOP, name: str = "each",
 
 
 def loop_over_lines(command: str) -> list[dict[str, Any]]:
-    script = f"""{{ echo '{{"hours": ['; {command} | paste -sd,; echo ']}}'; }} > "$TUTTI_OUTPUT" """
+    script = f"""set -e; {{ echo '{{"hours": ['; {command} | paste -sd,; echo ']}}'; }} > "$TUTTI_OUTPUT" """
     return [{"job": {"id": "list", "type": "shell", "script": script}}, loop({"hour": "${hours@list}"})]
 
 
@@ -78,7 +78,7 @@ def run(form: str, count: int, programs: pathlib.Path, project: pathlib.Path) ->
     if form == "backfill":
         tutti("push", file)
         tutti("backfill", "bench", "--from", FIRST_DAY, "--to", FIRST_DAY + dt.timedelta(days=count // 24 - 1), "--wait")
-        return int(request(f"{workflow}/backfills/1")["counts"]["SUCCEEDED"])
+        return int(request(f"{workflow}/backfills/1")["counts"]["done"])
     tutti("run", file)
     succeeded = request(f"{workflow}/instances/1/runs/1/steps/each/iterations?status=SUCCEEDED&first=1")["total_count"]
     return int(succeeded) * (24 if form == "nested" else 1)

@@ -119,7 +119,7 @@ def read(path: str) -> str:
 
 @tutti.step
 def paths() -> list[str]:
-    return ["x" * 100] * 8000
+    return ["x" * 400_000] * 2
 
 @tutti.workflow
 def remedies() -> list[str]:
@@ -131,7 +131,7 @@ def remedies() -> list[str]:
     failures = raised.value.failures
     assert "Path(__file__)" in failures["read"]
     assert "No such file" in failures["read_2"]
-    assert "batches" in failures["paths"]
+    assert "use a file" in failures["paths"]
 
 
 def test_a_project_that_is_too_large_names_its_largest_entry(tmp_path):
