@@ -7,6 +7,7 @@ import pytest
 from blob_harness import delete_workflow
 from harness import eventually
 from login_harness import LoginNode
+from python_harness import bundle
 from secret_harness import MANUAL, set_secret
 
 ITEMS = [f'{n} "é$],' + "x" * 4000 for n in range(300)]
@@ -90,9 +91,6 @@ import tutti
 def make() -> list[str]:
     return [f"{n}$" + "é" * 100_000 for n in range(8)]
 
-def named():
-    return {"items": [str(n) * 9000 for n in range(3)]}
-
 @tutti.step
 def first(item: str) -> str:
     return item[:3]
@@ -107,6 +105,15 @@ def traced() -> None:
         compare(items, [first(item) for item in tutti.each(items)])
 """, "long_flow.py")
     node.tutti("run", "long_flow.py")
+
+
+@pytest.mark.parametrize(("result", "output"), [("items", "value"), ("{'items': items}", "items")])
+def test_yaml_loops_over_the_stored_result_of_a_function(node, result, output):
+    files = {"lists.py": f"items = [str(n) * 9000 for n in range(3)]\ndef make(): return {result}\ndef check(got): assert got == items"}
+    call, reference = {"type": "python", "bundle": bundle(node, files), "retry": {"errors": 0}}, f"${{{output}@list}}"
+    node.run(workflow(output, {"job": call | {"id": "list", "python": {"function": "lists:make"}}}, loop(echo(), lists={"item": reference}),
+                      {"job": call | {"id": "check", "python": {"function": "lists:check", "args": {"got": reference}}}}))
+    assert seen(node, output) == [str(n) * 9000 for n in range(3)]
 
 
 def test_a_loop_continues_after_a_failover_without_a_blob_store(start_cluster):
