@@ -4,8 +4,7 @@ import json
 import signal
 
 import pytest
-from blob_harness import delete_workflow
-from harness import eventually
+from harness import ROOT, eventually
 from login_harness import LoginNode
 from python_harness import bundle
 from secret_harness import MANUAL, set_secret
@@ -40,21 +39,19 @@ def echo(**params):
     return {"job": NOOP["job"] | {"params": {"seen": "${item}", **params}}}
 
 
-def test_views_restarts_and_deletion(start_node):
-    node = start_node()
+def test_views_and_restarts(node):
     source = produce(node, {"count": 3, "items": [*ITEMS, "last"]})
     node.run(workflow("long", source, loop(echo(**{"!share<long>": "1 / (300 - loop_index)"}))), code=1)
     each = f"{steps('long')}/each"
     assert [(found["iteration"], found["status"]) for found in node.get(f"{each}/iterations?where=item=last")["elements"]] == [(301, "FAILED")]
     assert node.get(f"{each}/iterations/status")["loop_params"][0]["values"][1].startswith("7 ")
     assert "item=last" in node.tutti("errors", "long", 1, "-o", "text", code=None).stdout
-    plan = node.ok("POST", "/workflows/long/instances/1/actions/restart?dry_run=true", {})
+    plan = node.ok("POST", "/workflows/long/instances/1/actions/restart?dry_run=true", {"restart_policy": "RESTART_FROM_INCOMPLETE"})
     assert plan["run"]["steps"][1]["iterations"]["run_count"] == 1
     node.push(workflow("long", source, loop(echo())))
     node.tutti("restart", "long", 1, "each", "--failed", "--version", "latest")
     node.tutti("watch", "long", 1)
     assert seen(node, "long") == [*ITEMS, "last"]
-    delete_workflow(node, "long")
 
 
 def test_an_inner_loop_reads_a_cached_list(node):
@@ -83,7 +80,8 @@ def test_an_expression_builds_more_items_than_maestro_allows(node):
     node.run(workflow("built", loop(lists={"!item<array<string>>": items, "none<array<long>>": []})))
 
 
-def test_python_functions_return_and_read_long_lists(node):
+def test_python_functions_return_and_read_long_lists(node, monkeypatch):
+    monkeypatch.setenv("PYTHONPATH", str(ROOT / "sdk/python/src"))
     node.file("""
 import tutti
 
@@ -110,7 +108,7 @@ def traced() -> None:
 @pytest.mark.parametrize(("result", "output"), [("items", "value"), ("{'items': items}", "items")])
 def test_yaml_loops_over_the_stored_result_of_a_function(node, result, output):
     files = {"lists.py": f"items = [str(n) * 9000 for n in range(3)]\ndef make(): return {result}\ndef check(got): assert got == items"}
-    call, reference = {"type": "python", "bundle": bundle(node, files), "retry": {"errors": 0}}, f"${{{output}@list}}"
+    call, reference = {"type": "Python", "bundle": bundle(node, files), "retry": {"errors": 0}}, f"${{{output}@list}}"
     node.run(workflow(output, {"job": call | {"id": "list", "python": {"function": "lists:make"}}}, loop(echo(), lists={"item": reference}),
                       {"job": call | {"id": "check", "python": {"function": "lists:check", "args": {"got": reference}}}}))
     assert seen(node, output) == [str(n) * 9000 for n in range(3)]

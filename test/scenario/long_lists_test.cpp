@@ -43,6 +43,14 @@ public:
                                            items.size(), json_array_of(pages)));
   }
 
+  std::size_t page_count() const {
+    std::size_t count = 0;
+    for (const auto& shard : shards())
+      for (const auto& row : shard.items)
+        count += row.first.starts_with("#li") ? 1 : 0;
+    return count;
+  }
+
   void output(const std::string& list) {
     done("list", {}, R"({"items": )" + list + "}");
     pass(1);
@@ -59,7 +67,7 @@ public:
           job: {{id: s, type: shell, script: work, retry: {{errors: 0}}, params: {{seen: '${{item}}'}}}}]}}
       - job: {{id: after, type: noop, params: {{'!all': "Util.toJson(params.getFromForeach('f', 's', 'item'))"}}}})yaml",
                      declared, lists),
-         {.is_strict = true});
+         {.step_concurrency = 70, .is_strict = true});
     start();
   }
 
@@ -218,6 +226,17 @@ TEST_CASE("a stored list that cannot be used fails the loop before its first ite
     w.output(list);
     CHECK(w.attempts("f") == "#1 FATALLY_FAILED");
     CHECK(w.step_tells("f", cause));
-    CHECK(w.jobs.size() == 1);
+    CHECK(w.jobs.empty());
   }
+}
+
+TEST_CASE("the pages of a list are deleted with their runs") {
+  list_world w;
+  w.start_loop();
+  w.output(w.store({"1", "2"}, 1));
+  w.stop();
+  CHECK(w.page_count() == 2);
+  REQUIRE(w.ask(workflow_entity("wf"), delete_workflow{"tester"}));
+  w.pass(60);
+  CHECK(w.page_count() == 0);
 }

@@ -2,6 +2,7 @@
 #include "runtime/engine/step/executors/job_outputs.hpp"
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/masked.hpp"
+#include "runtime/params/stored_list.hpp"
 
 // Outputs that masking has changed. They are marked, so that whatever reads one fails. Where the
 // engine itself would use the value, the step that reported it fails.
@@ -9,9 +10,11 @@ namespace tutti::engine {
 
 namespace {
 
+/// The mask of a paged list is in its blobs.
 bool shows_mask(const model::param& x) {
   return x.evaluated_result
-         && params::to_text(*x.evaluated_result).find(mask_text) != std::string::npos;
+         && (params::is_paged_list(*x.evaluated_result)
+             || params::to_text(*x.evaluated_result).find(mask_text) != std::string::npos);
 }
 
 /// Empty if only an expression can use the value.
