@@ -12,6 +12,15 @@
 
 namespace tutti::engine {
 
+namespace {
+
+void confirm_claim_part(const attempt_name& who, claim_part& part, outcome& out) {
+  if (std::exchange(part.is_provisional, false))
+    send(out, part.owner, settle_permits{who, settle_mode::confirm});
+}
+
+} // namespace
+
 status claim_driver::advance() {
   invariant(!claim_.is_started && claim_.serial == 0, "a claim has at most one open request");
   TUTTI_TRY(assign_limited_tags());
@@ -75,7 +84,8 @@ void claim_driver::release(const std::vector<std::string>& names) {
     if (is_named(tag))
       erase_uncounted(tag.name);
   std::erase_if(claim_.request.tags, is_named);
-  for (const auto& part : claim_.parts) {
+  for (auto& part : claim_.parts) {
+    confirm_claim_part(claim_.request.who, part, out_);
     std::vector<std::string> released;
     for (const auto& tag : part.tags)
       if (is_named(tag))
@@ -156,8 +166,9 @@ void claim_driver::start() {
   claim_.is_started = true;
   notify_step();
   for (auto& part : claim_.parts) {
-    if (std::exchange(part.is_provisional, false))
-      send(out_, part.owner, settle_permits{claim_.request.who, settle_mode::confirm});
+    // A failover can delay the step, so a rate waits for its first `return_permits`.
+    if (std::ranges::none_of(part.tags, is_rate_tag, &wanted_tag::name))
+      confirm_claim_part(claim_.request.who, part, out_);
     mark(part, 0);
   }
   write_uncounted(claim_.request, true, out_);

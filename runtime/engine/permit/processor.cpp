@@ -264,7 +264,7 @@ private:
       x.now->tags.clear();
       x.now->held = true;
     }
-    invariant(x.now->held && !x.now->is_provisional, "a running step has confirmed its permits");
+    invariant(x.now->held, "a running step waits for no permit");
     for (const auto& name : added.tags) {
       const auto& count = tag(name).now.count;
       const auto is_handed_down = count && added.is_parent

@@ -267,6 +267,11 @@ void step_processor::on(const permits_given& x) {
     return;
   state.permits = permit_state::held;
   changed_ = true;
+  // An empty return reports the start, from which a rate counts.
+  if (const auto& limits = mem_.definition().limits;
+      limits && std::ranges::any_of(*limits, [](auto& one) { return one.per_minute.has_value(); }))
+    release_tags(mem_, {{mem_.id, state.attempt}, std::vector<std::string>{}}, ctx_.options->shards,
+                 out_);
   if (state.turn == call_turn::reached)
     return order_child(true);
   begin_work();

@@ -68,6 +68,21 @@ TEST_CASE("a rate counts the starts of the last minute, and not the steps that w
   CHECK(w.rows_of('u') == 1);
 }
 
+TEST_CASE("a rate counts from the start of a step whose grant was delayed") {
+  limited_world w;
+  w.push_keys("11", "limits: {name: crm, per_minute: 1}");
+  w.hold_back = [](const entity_id&, const message& what) { return what.is<permits_given>(); };
+  w.start();
+  w.pass(30);
+  w.hold_back = nullptr;
+  w.post(step_entity("wf", 1, 1, "a"), make_message(permits_given{1}));
+  w.settle();
+  w.pass(59);
+  CHECK(w.steps() == "a#1 STARTING, b#1 WAITING_FOR_PERMITS");
+  w.pass(1);
+  CHECK(w.has_job("b"));
+}
+
 TEST_CASE("a limit still applies to steps that have all waited for another tag") {
   // One of these has the same owner as the limit.
   for (const auto gate : std::string_view{"abcdefgh"}) {
