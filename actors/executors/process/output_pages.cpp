@@ -159,6 +159,9 @@ result<std::string> page_output_lists(std::string_view outputs, std::int64_t cha
     size += characters(reference) - characters(list.output);
     replacements[list.output.data() - outputs.data()] = {list.output.size(), std::move(reference)};
   }
+  if (size > chars_max && field_spans(outputs).empty())
+    return bad_request("outputs from the output file are not a JSON object; check it for comments, "
+                       "a trailing comma, or text around the object");
   if (size > chars_max)
     return bad_request("outputs from the job exceed " + std::to_string(chars_max)
                        + " characters; only lists in a JSON object can be longer, so write other "
