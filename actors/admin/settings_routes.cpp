@@ -85,7 +85,7 @@ result<http::settings_response> list_settings(node& owner) {
   for (const auto& member : state.members)
     if (!state.is_complete && !member.has_reported)
       out.warnings.push_back(
-        fmt::format("node {} has not reported its options; until it is upgraded or removed, "
+        fmt::format("node {} has not reported its options; until all members are upgraded, "
                     "upgraded members without the option run-retention delete no history",
                     member.node));
   return out;

@@ -23,6 +23,17 @@ bool is_ruled_out(const node_options& own, std::string_view name) {
          && (name == "oidc-issuer" || name == "oidc-client-id" || name == "oidc-required-claims");
 }
 
+bool has_withdrawn(const member_report& member, const node_option& entry) {
+  return std::ranges::count(member.withdrawn, entry.name) > 0;
+}
+
+/// Whether a member relies on the cluster's value.
+bool is_adopted(const settings_state& state, const node_option& entry) {
+  return std::ranges::any_of(state.members, [&](const member_report& member) {
+    return !member.flags.contains(entry.name) && !has_withdrawn(member, entry);
+  });
+}
+
 node_options adopt_where(node_options options, const settings_state& state,
                          const member_report& member, bool (*is_included)(scope)) {
   for (const auto& entry : settings_table())
@@ -79,7 +90,8 @@ std::string member_value(const settings_state& state, const member_report& membe
   // Otherwise, removing a flag from all members would take two rounds of restarts.
   if (const auto* stored = state.values.find(entry.name);
       stored && stored->is_from_flags() && !is_live(entry.applies_to)
-      && !protects_data(entry.applies_to) && std::ranges::count(member.withdrawn, entry.name) > 0)
+      && has_withdrawn(member, entry)
+      && (!protects_data(entry.applies_to) || !is_adopted(state, entry)))
     return default_of(entry);
   return cluster_value(state, entry);
 }

@@ -121,9 +121,9 @@ void report_flags(settings_state& state, std::uint64_t node, const option_values
   for (const auto& entry : settings_table()) {
     const auto before = flag_of(previous, entry);
     const auto after = flag_of(member, entry);
+    const auto is_retention = protects_data(entry.applies_to) && is_live(entry.applies_to);
     // To remove a conflicting flag is to ask for the cluster's value.
-    if (before && !after
-        && (protects_data(entry.applies_to) || before == cluster_value(state, entry)))
+    if (before && !after && (is_retention || before == cluster_value(state, entry)))
       member.withdrawn.emplace_back(entry.name);
     follow_flags(state, entry, before, after);
     if (const auto* stored = state.values.find(entry.name);

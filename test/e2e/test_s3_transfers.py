@@ -85,7 +85,8 @@ def test_a_multipart_upload_is_aborted_after_a_failure_and_retried_by_part(start
         return answer, collections.Counter(filter(None, map(operation, s3.take())))
 
     for failing, response in ((2, (403, "InvalidPart")), ("complete", (200, b" \n " + error_document("InvalidPart").encode()))):
-        answer, sent = finish(lambda request, failures={failing: response}: failures.get(operation(request)))
+        answer, sent = finish(lambda request, failures={failing: response, "PUT": (403, "InvalidPart")}:
+                              failures.get(operation(request) or request.method))
         assert (answer.status, b"InvalidPart" in answer.body, sent["abort"]) == (503, True, 1)
         assert (open_uploads(minio), minio.keys("tutti", "parts/orders")) == (0, [])
 
@@ -103,6 +104,16 @@ def test_a_multipart_upload_is_aborted_after_a_failure_and_retried_by_part(start
     answer, sent = finish(disturb)
     assert (answer.status, sent) == (200, {"create": 1, 1: 1, 2: 2, 3: 2, "complete": 3})
     assert digest(minio.request("GET", f"tutti/parts/orders/1/{NAME}")) == NAME
+
+
+def test_an_upload_whose_parts_are_denied_is_signed_and_sent_whole(start_node, minio, s3):
+    node = start_node("--shards", 1, "--blob-store", "s3://tutti/whole", *s3.access)
+    s3.rule = lambda request: operation(request) in {1, 2, 3} and (403, "AccessDenied")
+    Blobs(node, new_instance(node, "orders")).store(LARGE)
+    back_up(node, "s3://offsite/whole")
+    uploads = [one for one in s3.take() if one.method == "PUT" and NAME in one.path]
+    assert all(one.headers["x-amz-content-sha256"] == digest(one.body) for one in uploads)
+    assert (sum(one.body == LARGE for one in uploads), open_uploads(minio)) == (2, 0)
 
 
 def test_a_node_that_stops_aborts_its_upload(start_node, minio, s3):

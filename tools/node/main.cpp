@@ -105,13 +105,18 @@ void announce_ready(actors::service& service, const std::string& data) {
     log::warning("readiness-not-told", {{"why", told.error().message}});
 }
 
+/// Only the start shows whether the cluster has the setting that a member's option depends on.
+int exit_code_of_start(const config::node_options& options, const error& failure) {
+  return failure.code == ec::bad_request && !config::validate(options) ? bad_options : cannot_start;
+}
+
 /// Returns the exit code, or nothing if the node has to start again with other cluster settings.
 std::optional<int> serve_once(config::node_options& options,
                               const std::shared_ptr<stop_request>& stop, bool& is_announced) {
   using clock = std::chrono::steady_clock;
   auto service = actors::service::start(options);
   if (!service)
-    return fail(cannot_start, service.error());
+    return fail(exit_code_of_start(options, service.error()), service.error());
   stop->listening = true;
   auto& node = (*service)->nucleus();
   if (node.cluster()) {

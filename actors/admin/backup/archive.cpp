@@ -293,6 +293,8 @@ piece_reader with_digest_check(piece_reader source, std::int64_t size, std::stri
            std::int64_t offset, std::int64_t length) -> result<std::string> {
     auto piece = source(offset, length);
     TUTTI_TRY(piece);
+    if (offset == 0)
+      *hasher = blobs::sha256_hasher{};
     hasher->add(*piece);
     if (std::ssize(*piece) != length || (offset + length == size && hasher->finish() != sha256))
       return mismatch;

@@ -16,7 +16,7 @@
 
 namespace tutti::backup {
 
-/// Returns exactly `length` bytes. It is called with ascending, adjacent ranges.
+/// Returns exactly `length` bytes. The ranges are ascending and adjacent, but may start again at 0.
 using piece_reader = std::function<result<std::string>(std::int64_t offset, std::int64_t length)>;
 
 /// Gets the path of a file below the scanned directory, and its size. False ends the scan.

@@ -23,7 +23,7 @@ struct file_position {
 };
 
 /// Provides a range of an upload, which must stay valid until the next call. The ranges are
-/// ascending and adjacent.
+/// ascending and adjacent, but may start again at 0.
 using upload_source
   = std::function<result<file_position>(std::int64_t offset, std::int64_t length)>;
 
@@ -68,6 +68,7 @@ private:
   std::string url_of(const std::string& key) const;
   result<s3_response> put_range(s3_request request, file_position start, std::int64_t size,
                                 std::string sha256);
+  status put_multipart(const std::string& key, std::int64_t size, const upload_source& source);
   result<std::string> start_multipart(const std::string& key);
   result<std::vector<std::string>> put_parts(const std::string& key, const std::string& upload,
                                              std::int64_t size, const upload_source& source);

@@ -22,15 +22,21 @@ namespace tutti::blobs {
 namespace {
 
 constexpr std::int64_t s3_part_bytes = std::int64_t{16} << 20U;
-constexpr std::int64_t s3_single_put_max_bytes = 2 * s3_part_bytes;
+constexpr std::int64_t s3_multipart_threshold_bytes = 2 * s3_part_bytes;
+constexpr std::int64_t s3_single_put_max_bytes = std::int64_t{5} << 30U;
 /// What an `upload_source` provides at a time.
 constexpr std::int64_t s3_batch_bytes = 16 * s3_part_bytes;
 constexpr std::size_t s3_parallel_parts = 8;
 constexpr std::int64_t s3_parts_max = 10'000;
 static_assert(model::blob_max_bytes <= s3_parts_max * s3_part_bytes);
 
-/// The signature still covers the body, through the header `Content-MD5`.
-constexpr auto s3_unsigned_payload = "UNSIGNED-PAYLOAD";
+/// Has the code `forbidden` if the service rejects the request, as opposed to an outage.
+error upload_failure(const s3_request& request, const s3_response& response) {
+  auto failure = s3_failure(request, response);
+  if (failure.code == ec::unavailable && !is_retryable(response, s3_error_code(response)))
+    failure.code = ec::forbidden;
+  return failure;
+}
 
 status scan_upload(file_position start, std::int64_t size,
                    const std::function<void(std::string_view)>& visit) {
@@ -89,14 +95,26 @@ std::string part_list_of(const std::vector<std::string>& etags) {
 
 status s3_client::put(const std::string& key, std::int64_t size, const upload_source& source,
                       const std::string& sha256) {
-  const auto upload = TUTTI_TRY(size > s3_single_put_max_bytes ? start_multipart(key)
-                                                               : std::string{});
-  if (upload.empty()) {
+  const auto put_whole = [&]() -> status {
     const auto start = TUTTI_TRY(source(0, size));
     TUTTI_TRY(put_range({.url = url_of(key), .headers = encryption_headers(settings_)}, start, size,
                         sha256));
     return unit{};
+  };
+  const auto is_multipart = size > s3_multipart_threshold_bytes;
+  auto ok = is_multipart ? put_multipart(key, size, source) : put_whole();
+  const auto is_rejected = [&] { return !ok && ok.error().code == ec::forbidden; };
+  // Some services and bucket policies accept only whole objects.
+  if (is_multipart && is_rejected() && size <= s3_single_put_max_bytes) {
+    log::info("s3-multipart-rejected", {{"why", ok.error().message}});
+    ok = put_whole();
   }
+  return is_rejected() ? error{ec::unavailable, ok.error().message} : ok;
+}
+
+status s3_client::put_multipart(const std::string& key, std::int64_t size,
+                                const upload_source& source) {
+  const auto upload = TUTTI_TRY(start_multipart(key));
   const auto etags = put_parts(key, upload, size, source);
   auto ok = etags ? complete_multipart(key, upload, size, *etags) : etags.error();
   if (!ok)
@@ -109,7 +127,7 @@ result<s3_response> s3_client::put_range(s3_request request, file_position start
   const auto checksum = TUTTI_TRY(content_md5_of(start, size));
   if (!checksum.empty())
     request.headers["content-md5"] = checksum;
-  if (sha256.empty() || (sha256 == s3_unsigned_payload && checksum.empty())) {
+  if (sha256.empty()) {
     sha256_hasher hasher;
     TUTTI_TRY(scan_upload(start, size, std::bind_front(&sha256_hasher::add, &hasher)));
     sha256 = hasher.finish();
@@ -118,10 +136,13 @@ result<s3_response> s3_client::put_range(s3_request request, file_position start
   request.file = start.fd;
   request.file_offset = start.offset;
   request.file_size = size;
-  return send(request, sha256);
+  auto response = TUTTI_TRY(send_with_retries(request, sha256));
+  if (!response.is_success())
+    return upload_failure(request, response);
+  return response;
 }
 
-/// Returns the percent-encoded ID of the upload; empty if the service has no multipart uploads.
+/// Returns the percent-encoded ID of the upload.
 result<std::string> s3_client::start_multipart(const std::string& key) {
   s3_request request{.method = "POST",
                      .url = url_of(key) + "?uploads=",
@@ -129,10 +150,8 @@ result<std::string> s3_client::start_multipart(const std::string& key) {
                      .result_element = "InitiateMultipartUploadResult.UploadId"};
   request.headers["content-type"] = "application/octet-stream";
   const auto response = TUTTI_TRY(send_with_retries(request, sha256_hex({})));
-  if (response.status == s3_status_wrong_method || response.status == s3_status_not_implemented)
-    return std::string{};
   if (!response.is_success())
-    return s3_failure(request, response);
+    return upload_failure(request, response);
   return client::percent_encode(
     parse_s3_document(response.body, request.result_element.c_str())->data());
 }
@@ -151,11 +170,10 @@ result<std::vector<std::string>> s3_client::put_parts(const std::string& key,
       const auto skipped = static_cast<std::int64_t>(index) * s3_part_bytes;
       const auto url = fmt::format("{}?partNumber={}&uploadId={}", url_of(key), first + index + 1,
                                    upload);
-      auto response
-        = TUTTI_TRY(put_range({.url = url}, {batch.fd, batch.offset + skipped},
-                              std::min(s3_part_bytes, length - skipped), s3_unsigned_payload));
+      auto response = TUTTI_TRY(put_range({.url = url}, {batch.fd, batch.offset + skipped},
+                                          std::min(s3_part_bytes, length - skipped), {}));
       if (response.etag.empty())
-        return error{ec::unavailable,
+        return error{ec::forbidden,
                      url_of(key)
                        + " returned no ETag for a part; check that no proxy removes that header"};
       etags[first + index] = std::move(response.etag);
@@ -184,7 +202,7 @@ status s3_client::complete_multipart(const std::string& key, const std::string& 
   if (s3_error_code(response) == "NoSuchUpload")
     if (const auto stored = size_of(key); stored && *stored == size)
       return unit{};
-  return s3_failure(request, response);
+  return upload_failure(request, response);
 }
 
 void s3_client::abort_multipart(const std::string& key, const std::string& upload) {

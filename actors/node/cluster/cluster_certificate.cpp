@@ -41,6 +41,16 @@ bool is_due_for_renewal(const link::node_identity& identity, std::int64_t now_s)
          && *end - now_s < renew_certificate_days * seconds_per_day;
 }
 
+void log_certificate_problems(const link::node_identity& identity, std::int64_t now_s) {
+  const auto end = link::end_of(identity.own.certificate);
+  const auto authority_end = link::end_of(identity.authority);
+  if (!end || !authority_end)
+    log::error("certificate-not-readable", {{"why", (end ? authority_end : end).error().message}});
+  else if (const auto days = (*authority_end - now_s) / seconds_per_day; days < renew_certificate_days)
+    log::warning("authority-ends",
+                 {{"days", std::to_string(days)}, {"do", "run 'tutti cluster rotate-ca'"}});
+}
+
 std::vector<cluster::member_certificate>
 recorded_certificates(const engine::cluster_changed& members, cluster::node_no node) {
   const auto found = std::ranges::find(members.nodes, node, &cluster::node_record::node);
@@ -61,8 +71,10 @@ std::optional<link::node_identity> cluster_part::link_identity() const {
 }
 
 void cluster_part::watch_certificate() {
-  if (!link_identity())
+  const auto identity = link_identity();
+  if (!identity)
     return;
+  log_certificate_problems(*identity, host_->wall_ms() / ms_per_s);
   host_->call_after(std::chrono::milliseconds{0}, [this] { check_certificate(); });
   host_->call_after(look_pause, [this] { watch_certificate(); });
 }
@@ -120,14 +132,16 @@ void cluster_part::ask_for_certificate(cluster::membership_command command, memb
 }
 
 void cluster_part::retry_certificate(const error& cause) {
-  if (const auto end = link::end_of(seat_.certificate); end && *end * ms_per_s < host_->wall_ms())
+  const auto end = link::end_of(seat_.certificate);
+  const auto left_s = end ? *end - (host_->wall_ms() / ms_per_s) : 0;
+  if (left_s < 0)
     log::error(
       "certificate-ended",
       {{"why", "other nodes no longer accept connections from this node"},
        {"do", "'tutti node remove " + std::to_string(links_->self())
                 + "' at another node, then join with an empty data directory and a new token"}});
   else if (certificate_backoff_.count() > 0)
-    log::warning("certificate-not-renewed", {{"why", cause.message}});
+    log::warning("certificate-not-renewed", {{"days-left", std::to_string(left_s / seconds_per_day)}, {"why", cause.message}});
   is_certificate_busy_ = true;
   certificate_backoff_
     = std::clamp(2 * certificate_backoff_, certificate_backoff_min, certificate_backoff_max);

@@ -8,6 +8,7 @@
 #include "actors/shard/entity/shard_rows.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/engine/membership/state.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/record/state.hpp"
 #include "runtime/model/stored.hpp"
 
@@ -41,6 +42,11 @@ void set_settings_members(config::settings_state& state, const cluster::membersh
   });
   for (const auto& member : members.nodes)
     config::report_of(state, member.first);
+}
+
+/// Until all members are upgraded, each uses only its own flags, and stores nothing.
+bool awaits_settings_upgrade(const node& owner) {
+  return owner.cluster() != nullptr && owner.cluster()->protocol() < engine::protocol_6;
 }
 
 } // namespace
@@ -99,6 +105,8 @@ config::settings_state settings_part::state() const {
 result<std::string> settings_part::for_new_member() const {
   // The response to a join is one small frame. The member reads longer values from shard 0.
   constexpr std::size_t value_bytes_max = 1024;
+  if (awaits_settings_upgrade(node_))
+    return std::string{};
   if (!has_reported_)
     return error{ec::unavailable, "the member has not stored its settings yet; try again"};
   config::settings_state shared{.values = state().values};
@@ -137,6 +145,7 @@ background_task::time_point settings_part::step(background_task::time_point now)
   const auto has_replica = std::get<0>(found) != 0;
   if (is_member_ && has_replica && found == seen_ && now < next_refresh_)
     return now + settings_poll_interval;
+  const auto is_upgrading = awaits_settings_upgrade(node_);
   // A single node has applied its log once it serves.
   if ((!is_member_ && !node_.serving()) || !refresh()) {
     using std::chrono::milliseconds;
@@ -146,7 +155,7 @@ background_task::time_point settings_part::step(background_task::time_point now)
   }
   seen_ = found;
   backoff_ = {};
-  next_refresh_ = now + settings_refresh_interval;
+  next_refresh_ = is_upgrading ? now : now + settings_refresh_interval;
   return is_member_ ? now + settings_poll_interval : background_task::when_woken;
 }
 
@@ -226,7 +235,8 @@ status settings_part::try_synchronize(const config::settings_change* request) {
 
 status settings_part::store(const stored_settings& before, const config::settings_state& after) {
   auto writes = settings_writes(before, after);
-  if (writes.empty() || (!is_member_ && before.version == 0 && after.values.empty()))
+  if (writes.empty() || awaits_settings_upgrade(node_)
+      || (!is_member_ && before.version == 0 && after.values.empty()))
     return unit{};
   const auto response
     = node_.ask_and_wait(engine::records_entity(),
@@ -260,7 +270,7 @@ void settings_part::apply(config::settings_state& state) {
 }
 
 void settings_part::save(const config::settings_state& state) {
-  if (saved_ == state)
+  if (saved_ == state || awaits_settings_upgrade(node_))
     return;
   const auto ok = write_settings_file(current().data, state);
   if (!ok && saved_)

@@ -90,6 +90,16 @@ TEST_CASE("one round of restarts adds, changes or removes a flag of all members"
   check_rolling_restarts("steps-max", {nullptr, "5", "7"});
   check_rolling_restarts("smtp-hosts", {nullptr, "", "a"});
   check_rolling_restarts("http-step-hosts", {nullptr, "a", "b"});
+  check_rolling_restarts("blob-store", {nullptr, "/a", "/b"});
+  check_rolling_restarts("s3-kms-key", {nullptr, "a", "b"});
+}
+
+TEST_CASE("a member without its flag keeps a blob store that another has adopted") {
+  settings_cluster cluster{"blob-store"};
+  cluster.start(1, "/a");
+  cluster.start(2, "/b");
+  CHECK(cluster.start(2, nullptr) == "/a");
+  CHECK(cluster.start(1, nullptr) == "/a");
 }
 
 TEST_CASE("an upgraded cluster takes the value that deletes least, in any order") {
@@ -126,6 +136,10 @@ TEST_CASE("one member cannot shorten a retention that others have adopted") {
   CHECK(cluster.used_by(2) == "0s");
   CHECK(cluster.has_conflict());
   CHECK(cluster.start(1, nullptr) == "0s");
+  CHECK_FALSE(cluster.has_conflict());
+  cluster.start(1, "1d");
+  cluster.start(2, "1d");
+  CHECK(cluster.value() == "1d");
   CHECK_FALSE(cluster.has_conflict());
 }
 
