@@ -170,4 +170,4 @@ class Cluster:
 
     def busiest(self):
         nodes = self.look()["nodes"]
-        return max(range(len(nodes)), key=lambda i: nodes[i]["leads"])
+        return max(range(len(nodes)), key=lambda i: nodes[i]["leads"], default=0)  # A starting node knows no members.
