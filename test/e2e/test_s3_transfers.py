@@ -63,6 +63,9 @@ def test_the_blob_store_and_the_backups_have_their_own_settings(start_node, mini
         back_up(node, "s3://offsite/saved/")
         assert b"is the blob store" in node.call("POST", "/backups", {"to": "s3://tutti/own"}).body
         assert b"cannot set identity-endpoint" in node.call("POST", "/backups", {"to": f"s3://tutti/a?identity=container&identity-endpoint={s3.url}"}).body
+        for setting in (f"endpoint={other.url}", f"credentials-file={tmp_path}/keys", f"ca-file={tmp_path}/keys"):
+            assert "cannot set" in node.tutti("backup", "list", "--from", f"s3://tutti/a?{setting}", code=4).stderr
+        node.tutti("backup", "list", "--from", offsite.replace("saved", "yearly"))
         node.stop()
         restore(offsite, tmp_path, "--blob-store", "s3://tutti/restored", "--s3-region", "us-west-2", *s3.access)
         assert "profile [typo]" in offline(tmp_path, "verify", offsite.replace("=offsite", "=typo"), code=4)

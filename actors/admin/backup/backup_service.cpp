@@ -38,6 +38,31 @@ result<config::s3_location> s3_location_or_none(const std::string& location,
                                      : config::s3_location{};
 }
 
+/// Which services a location contacts, whom it trusts, and where its credentials come from.
+auto s3_connection_of(const config::s3_options& options, const std::string& role_arn) {
+  return std::tuple{std::string{trimmed(options.s3_endpoint, "/")},
+                    options.s3_ca_file,
+                    options.s3_credentials_file,
+                    options.s3_identity,
+                    options.s3_identity_endpoint,
+                    role_arn};
+}
+
+/// A request must not make the node open a file, or send credentials, where no option does.
+status check_s3_connection(const config::s3_location& target, const config::node_options& options) {
+  const auto requested = s3_connection_of(target, target.role_arn);
+  if (requested == s3_connection_of(options, {}))
+    return unit{};
+  for (const auto& url : {options.backup_to, options.blob_store})
+    if (const auto known = config::parse_s3_location(url, options);
+        known && requested == s3_connection_of(*known, known->role_arn))
+      return unit{};
+  return bad_request(
+    "a request cannot set identity-endpoint, endpoint, ca-file, credentials-file, identity or "
+    "role-arn to new values, because they decide who receives the node's credentials; repeat those "
+    "of backup-to or blob-store, or omit them to use the s3-* options");
+}
+
 status check_outside_blob_store(const std::string& location, const std::string& store) {
   if (location == store)
     return bad_request(
@@ -115,10 +140,8 @@ backup_service::open_location(const config::node_options& options, const std::st
     return bad_request("no backup location is named, and the node has no option backup-to");
   const auto target = TUTTI_TRY(s3_location_or_none(chosen, options));
   const auto store = TUTTI_TRY(s3_location_or_none(options.blob_store, options));
-  if (const auto& issuer = target.s3_identity_endpoint;
-      !is_configured && !issuer.empty() && issuer != options.s3_identity_endpoint)
-    return bad_request("a request cannot set identity-endpoint, because that service receives the "
-                       "token of the node; set it in backup-to or s3-identity-endpoint");
+  if (config::is_s3_url(chosen))
+    TUTTI_TRY(check_s3_connection(target, options));
   if (trimmed(target.s3_endpoint, "/") == trimmed(store.s3_endpoint, "/"))
     TUTTI_TRY(check_outside_blob_store(config::without_s3_settings(chosen),
                                        config::without_s3_settings(options.blob_store)));
