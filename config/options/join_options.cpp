@@ -2,8 +2,11 @@
 
 #include "config/options/cluster_options.hpp"
 #include "config/options/node_options.hpp"
+#include "config/options/s3_location.hpp"
 
 #include <fmt/format.h>
+
+#include <set>
 
 namespace tutti::config {
 
@@ -36,6 +39,19 @@ std::string value_for_new_member(const option<node_options>& entry, std::string 
   return value;
 }
 
+/// The files of the `s3-*` options have their own notes.
+void add_s3_notes(const node_options& member, const std::filesystem::path& directory,
+                  std::vector<std::string>& notes) {
+  std::set<std::string> files{"", member.s3_credentials_file, member.s3_ca_file};
+  for (const auto& url : {member.blob_store, member.backup_to})
+    if (const auto location = parse_s3_location(url, member))
+      for (const auto& file : {location->s3_credentials_file, location->s3_ca_file})
+        if (files.insert(file).second)
+          notes.push_back(fmt::format("Copy the file {} (for {}).", (directory / file).string(),
+                                      without_s3_settings(url)));
+  notes.emplace_back("Set the AWS_* environment variables that the other members have.");
+}
+
 } // namespace
 
 join_options join_options_of(const node_options& member, const std::filesystem::path& directory) {
@@ -53,7 +69,7 @@ join_options join_options_of(const node_options& member, const std::filesystem::
       out.arguments.push_back(value_for_new_member(entry, value, directory, out.notes));
   }
   if (is_s3_url(member.blob_store) || is_s3_url(member.backup_to))
-    out.notes.emplace_back("Set the AWS_* environment variables that the other members have.");
+    add_s3_notes(member, directory, out.notes);
   if (!member.step_variables.empty())
     out.notes.emplace_back("Set the environment variables that --step-variables names.");
   return out;

@@ -73,7 +73,9 @@ constexpr auto all_safety_rules = std::to_array<safety_rule>({
   {.option = "s3-encryption",
    .is_unsafe = lacks_backup_encryption,
    .risk = "backups are unencrypted, unless the bucket encrypts by default",
-   .advice = "restart with --s3-encryption AES256, or aws:kms"},
+   .advice
+   = "add encryption=AES256 or encryption=aws:kms to the settings of --backup-to (MinIO needs a "
+     "KMS for both); if the bucket encrypts by default, use --ignore s3-encryption"},
   {.option = "sandbox",
    .is_unsafe = [](const auto& node) { return node.process_slots > 0 && node.sandbox == "off"; },
    .risk = "steps can read the node's data and keys",

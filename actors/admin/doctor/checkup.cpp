@@ -73,8 +73,10 @@ cluster_facts checkup::collect() {
   if (auto stored = refresh_stored(); stored && (!node_.cluster() || !facts.members.empty()))
     facts.stored = std::move(*stored);
   for (const auto& problem : node_.settings().problems())
-    facts.settings.push_back({"settings", problem.name, problem.message,
-                              "do that, and check the result with '" + problem.command + "'"});
+    facts.settings.push_back(
+      {"settings", problem.name, problem.message,
+       (problem.kind == "restart" ? "restart these nodes one at a time" : "correct the nodes")
+         + (", and check the result with '" + problem.command + "'")});
   return facts;
 }
 

@@ -96,7 +96,7 @@ void check_members(const cluster_facts& facts, std::vector<finding>& out) {
   const auto replicas = cluster::rules_of(facts.cluster, {}).replicas;
   if (!facts.members.empty() && std::min(facts.members.size(), replicas) < 3)
     out.push_back({"replicas", "cluster", "the loss of one member can stop the cluster",
-                   replicas < 3 ? "run 'tutti cluster set --replicas 3'"
+                   replicas < 3 ? "run 'tutti cluster set replicas=3'"
                                 : "add members with 'tutti node join' until there are three"});
 }
 

@@ -42,3 +42,12 @@ TEST_CASE("the options for a new member name key files, and contain no secret") 
     == std::vector<std::string>{"Copy the file /etc/key (--secret-key-file).",
                                 "Fill in the URL of --s3-endpoint, which may contain a password."});
 }
+
+TEST_CASE("the notes for a new member name each file of the S3 locations once") {
+  config::node_options member;
+  member.blob_store = "s3://a?credentials-file=/keys";
+  member.backup_to = "s3://b?credentials-file=/keys&ca-file=/ca";
+  const auto notes = config::join_options_of(member, "/srv").notes;
+  CHECK(notes.at(0) == "Copy the file /keys (for s3://a).");
+  CHECK(notes.at(1) == "Copy the file /ca (for s3://b).");
+}
