@@ -17,15 +17,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <thread>
 
 namespace tutti::actors {
 
 namespace {
 
-/// The membership stores these, because its own decisions depend on them.
-constexpr std::array placement_setting_names{"replicas", "dead-after"};
 constexpr std::chrono::seconds settings_request_timeout{3};
 
 http::setting_response describe_setting(const config::settings_state& state,
@@ -58,7 +55,7 @@ void add_placement_settings(http::settings_response& out, const cluster::cluster
     options.replicas = static_cast<std::int64_t>(record.replicas);
   if (record.dead_after_ms != 0)
     options.dead_after_ms = record.dead_after_ms;
-  for (const auto* name : placement_setting_names) {
+  for (const auto* name : config::placement_setting_names) {
     const auto& entry = *config::find_option(config::node_table(), name);
     auto& setting = out.elements.emplace_back(describe_setting({}, entry));
     setting.value = entry.print(options);
@@ -117,7 +114,7 @@ result<config::settings_change> read_settings_change(const http::request& reques
 result<cluster::set_cluster> take_placement_change(config::settings_change& change) {
   config::node_options options;
   options.replicas = options.dead_after_ms = 0;
-  for (const auto* name : placement_setting_names) {
+  for (const auto* name : config::placement_setting_names) {
     const auto& entry = *config::find_option(config::node_table(), name);
     if (const auto item = change.values.extract(name))
       if (auto ok = entry.assign(options, item.mapped().value_or(config::default_of(entry))); !ok)

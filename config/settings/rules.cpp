@@ -51,9 +51,17 @@ setting_value safest_value(const settings_state& state, const node_option& entry
   return safest == used.end() ? std::nullopt : *safest;
 }
 
+/// Whether the member has just added the cluster's blob store to its flags, or removed its own.
+bool hands_over_store(const settings_state& state, const member_report& previous,
+                      const member_report& member) {
+  const auto& store = *find_option(settings_table(), "blob-store");
+  const auto flag = flag_of(member, store);
+  return flag != flag_of(previous, store) && (!flag || flag == cluster_value(state, store));
+}
+
 /// One member's flag has changed from `before` to `after`.
 void follow_flags(settings_state& state, const node_option& entry, const setting_value& before,
-                  const setting_value& after) {
+                  const setting_value& after, bool moves_store = false) {
   const auto* stored = state.values.find(entry.name);
   if (state.members.empty() || (stored && !stored->is_from_flags()))
     return;
@@ -65,7 +73,9 @@ void follow_flags(settings_state& state, const node_option& entry, const setting
     next = first;
   else if (before && before == current && std::ranges::none_of(state.members, has_current))
     next = after;
-  if (protects_data(entry.applies_to))
+  // The defaults for S3 only accompany a store. Otherwise, a trial on one member could not be
+  // undone.
+  if (protects_data(entry.applies_to) && (moves_store || !entry.name.starts_with("s3-")))
     next = safest_value(state, entry, current, next);
   if (next && next != hidden_value)
     state.values.set(std::string{entry.name}, {.value = *next});
@@ -125,7 +135,7 @@ void report_flags(settings_state& state, std::uint64_t node, const option_values
     // To remove a conflicting flag is to ask for the cluster's value.
     if (before && !after && (is_retention || before == cluster_value(state, entry)))
       member.withdrawn.emplace_back(entry.name);
-    follow_flags(state, entry, before, after);
+    follow_flags(state, entry, before, after, hands_over_store(state, previous, member));
     if (const auto* stored = state.values.find(entry.name);
         after || !stored || !stored->is_from_flags())
       std::erase(member.withdrawn, entry.name);
@@ -133,6 +143,24 @@ void report_flags(settings_state& state, std::uint64_t node, const option_values
   state.values.sort_by_key();
   state.is_complete = state.is_complete
                       || std::ranges::all_of(state.members, &member_report::has_reported);
+}
+
+void record_placement(settings_state& state, const node_options& placement) {
+  for (const auto* name : placement_setting_names) {
+    const auto& entry = *find_option(node_table(), name);
+    if (auto value = entry.print(placement); value != default_of(entry))
+      state.values.set(name, {.value = std::move(value), .author = "membership"});
+    else
+      state.values.erase(name);
+  }
+  state.values.sort_by_key();
+}
+
+node_options adopt_placement(node_options options, const settings_state& state) {
+  for (const auto* name : placement_setting_names)
+    if (const auto* stored = state.values.find(name); stored && !is_given(options, name))
+      static_cast<void>(find_option(node_table(), name)->assign(options, stored->value));
+  return options;
 }
 
 result<settings_state> apply_change(settings_state state, const settings_change& change,

@@ -2,6 +2,7 @@
 
 #include "config/settings/adoption.hpp"
 
+#include <array>
 #include <map>
 #include <optional>
 
@@ -17,6 +18,15 @@ member_report& report_of(settings_state& state, std::uint64_t node);
 /// - A setting that protects data takes the safest value that any member uses.
 /// A repetition changes nothing, whichever member makes it.
 void report_flags(settings_state& state, std::uint64_t node, const option_values& flags);
+
+/// The membership stores these, because its own decisions depend on them.
+inline constexpr std::array placement_setting_names{"replicas", "dead-after"};
+
+/// Copies those values into the settings, because a backup has no membership.
+void record_placement(settings_state& state, const node_options& placement);
+
+/// Assigns the copied values, with which a restored node creates its cluster. Its own options win.
+node_options adopt_placement(node_options options, const settings_state& state);
 
 struct settings_change {
   std::map<std::string, std::optional<std::string>> values{}; ///< none: unset

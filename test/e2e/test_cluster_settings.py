@@ -106,6 +106,30 @@ def test_each_scope_takes_effect_when_the_reference_says(start_node):
     assert problems(node) == []
 
 
+def test_a_running_member_enforces_a_limit_that_another_has_set(start_cluster):
+    cluster = start_cluster("--shards", 1, size=2)
+    noop = {"job": {"id": "a", "type": "noop"}}
+
+    def loop(name, body):
+        return {"foreach": {"id": name, "loop_params": {name: [1, 2]}, "jobs": [body]}}
+
+    def run(job):
+        text = json.dumps({"workflow": {"id": "limits", "owner": "ana", "jobs": [job]}})
+        return cluster[0].run(text, "-p", "extra=1", code=None)
+
+    long = {"job": noop["job"] | {"text": "x" * 2000}}
+    for name, value, job in (
+        ("definition-max-bytes", "1KB", long), ("params-max-chars", 1000, long), ("run-params-max", 0, noop),
+        ("foreach-iterations-max", 1, loop("i", noop)), ("leaf-steps-max", 1, loop("i", noop)),
+        ("nesting-depth-max", 2, loop("i", loop("j", loop("k", noop)))),
+    ):
+        cluster[0].tutti("cluster", "unset", *(one for one in SETTINGS if OPTIONS[one][2] == "cluster"))
+        assert (done := run(job)).returncode == 0, done
+        assert change(cluster[1], {name: value}).status == 200
+        eventually(lambda name=name, value=value: in_effect(cluster[0])[name] == str(value))
+        assert run(job).returncode in (1, 4), name
+
+
 def test_a_change_is_validated_confirmed_and_audited(start_node):
     node = start_node("--shards", 1)
     for argument, message in {
@@ -213,3 +237,13 @@ def test_a_restore_keeps_the_policy_names_its_keys_and_leaves_the_stores_alone(s
     assert key in problems(copy)[0]
     (copy.data / "secret.key").hardlink_to(original.data / "secret.key")
     eventually(lambda: problems(copy) == [])
+
+
+def test_a_restored_cluster_keeps_its_replicas_unless_an_option_replaces_them(start_node, tmp_path):
+    original = start_node("--shards", 1, "--listen", free_address(), "--dead-after", "1h")
+    original.tutti("cluster", "set", "replicas=5")
+    back_up(original, tmp_path / "backup")
+    summary = offline(tmp_path, "restore", "--from", tmp_path / "backup", "--data", tmp_path / "data")
+    assert summary["settings"] == {"replicas": "5", "dead-after": "1h"}
+    copy = start_node("--listen", free_address(), "--dead-after", "2h", folder=tmp_path)
+    assert copy.get("/cluster")["settings"] == {"replicas": 5, "dead_after_ms": 7_200_000}

@@ -4,6 +4,7 @@
 #include "actors/node/settings/settings_records.hpp"
 #include "actors/security/secrets/secret_store.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
+#include "config/settings/rules.hpp"
 #include "runtime/engine/record/state.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
@@ -41,6 +42,9 @@ result<restored_settings> detach_settings(storage::node_store& store,
   stored.state.members.clear();
   out.omitted = config::remove_external_values(stored.state);
   out.kept = config::values_in_effect(config::adopt_all({}, stored.state, {}), {});
+  for (const auto* name : config::placement_setting_names)
+    if (const auto* setting = stored.state.values.find(name))
+      out.kept.append(name, setting->value);
   std::vector<storage::shard_write> parts(1);
   parts.front().apply = TUTTI_TRY(actors::settings_rows(rows, stored.state));
   TUTTI_TRY(store.write(parts, true));

@@ -27,12 +27,20 @@ constexpr std::chrono::seconds settings_refresh_interval{30};
 constexpr std::chrono::milliseconds settings_timeout{3000};
 constexpr std::int64_t unconfirmed_retention_delay_ms = 2000;
 constexpr std::int64_t upgrade_retention_delay_ms = 60'000;
-constexpr std::size_t settings_versions_max = 1000;
+constexpr std::size_t settings_versions_max = 10'000;
 constexpr int settings_conflicts_max = 20;
 
 std::filesystem::path settings_working_directory() {
   std::error_code ignored;
   return std::filesystem::current_path(ignored);
+}
+
+config::node_options placement_options_of(const cluster::cluster_record& record) {
+  const auto rules = cluster::rules_of(record, {});
+  config::node_options options;
+  options.replicas = static_cast<std::int64_t>(rules.replicas);
+  options.dead_after_ms = rules.dead_after_ms;
+  return options;
 }
 
 void set_settings_members(config::settings_state& state, const cluster::membership& members,
@@ -65,7 +73,8 @@ settings_part::settings_part(node& owner, const config::node_options& own, std::
     state_ = std::move(*joined);
   add_own_flags(state_);
   auto& report = config::report_of(state_, id_);
-  current_.replace(std::make_shared<config::node_options>(config::adopt_all(own, state_, report)));
+  current_.replace(std::make_shared<config::node_options>(
+    config::adopt_all(config::adopt_placement(own, state_), state_, report)));
   report.in_effect = config::values_in_effect(current(), directory_);
   retention_delay_ms_ = unconfirmed_retention_delay_ms;
 }
@@ -218,7 +227,14 @@ status settings_part::try_synchronize(const config::settings_change* request) {
   }
   set_settings_members(next, *members, id_);
   add_own_flags(next);
+  if (members->cluster)
+    config::record_placement(next, placement_options_of(*members->cluster));
   if (request) {
+    if (!request->values.empty() && current_.version_count() >= settings_versions_max)
+      return error{ec::precondition_failed,
+                   fmt::format("this node has used {} versions of the settings since its start, "
+                               "which is the limit; restart the members, one at a time",
+                               settings_versions_max)};
     next = TUTTI_TRY(config::apply_change(std::move(next), *request, wall_ms()));
     TUTTI_TRY(store(*stored, next));
     apply(next);

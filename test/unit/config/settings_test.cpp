@@ -184,3 +184,22 @@ TEST_CASE("a URL with a password is neither reported nor adopted") {
   CHECK(*config::values_in_effect(own, "/").find("s3-endpoint") == config::hidden_value);
   CHECK(config::adopt_all(own, state, state.members.front()).s3_endpoint == own.s3_endpoint);
 }
+
+TEST_CASE("a default for S3 accompanies a blob store, but a trial on one member does not spread") {
+  settings_cluster cluster{"s3-encryption"};
+  const config::option_values plain{{"blob-store", "s3://a"}};
+  const config::option_values encrypted{{"blob-store", "s3://a"}, {"s3-encryption", "AES256"}};
+  const auto value_after = [&](const config::option_values& flags) {
+    config::report_flags(cluster.state, 1, flags);
+    return cluster.start(2, nullptr);
+  };
+  cluster.start(2, nullptr);
+  CHECK(value_after(encrypted) == "AES256");
+  CHECK(value_after({}) == "AES256");
+  CHECK(value_after(encrypted) == "AES256");
+  CHECK(value_after(plain) == "default");
+  CHECK(value_after(encrypted) == "default");
+  CHECK(cluster.has_conflict());
+  CHECK(value_after(plain) == "default");
+  CHECK(cluster.used_by(1) == "default");
+}
