@@ -9,6 +9,7 @@ from harness import eventually
 from isolation_harness import need_namespaces
 from login_harness import LoginNode, bearer
 from manifest_harness import Project, flow
+from python_harness import metric
 from role_harness import MANUAL, User, definition, grant
 from secret_harness import Run, push_job, set_secret
 
@@ -265,3 +266,16 @@ def test_the_lists_of_a_member_have_the_project_and_what_others_share(node, team
     rest = json.loads(node.tutti(*command, "--after", first["page_info"]["end_cursor"], token=member.token).stdout)
     assert [row["workflow_id"] for row in first["elements"] + rest["elements"]] == names
     assert (first["counts"]["attention"], rest["page_info"]["has_next_page"]) == (2, False)
+
+
+def test_each_project_and_environment_has_its_own_declared_limits(start_node):
+    node = start_node("--shards", 2)
+    for project in ("sales", "stock"):
+        node.ok("POST", "/projects", {"name": project})
+    node.tutti("env", "set", "sales@dev")
+    job = "{id: a, type: sleep, sleep_seconds: 600, tags: [unlimited], limits: {name: crm, concurrency: 1}}"
+    for name, *options in (["sales.a"], ["sales.b"], ["stock.a"], ["sales.a", "--env", "sales@dev"]):
+        node.run(f"tutti: 2\nworkflow: {{id: {name}, jobs: [job: {job}]}}", "-d", *options)
+    eventually(lambda: [(tag["running"], tag["waiting"]) for tag in node.get("/tag-permits")["elements"] if "crm" in tag["tag"]]
+               == [(1, 0), (1, 1), (1, 0)])
+    eventually(lambda: metric(node, "tutti_permits_used") == 6)

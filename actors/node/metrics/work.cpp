@@ -43,8 +43,7 @@ void add_runs_and_steps(exposition& out, const backlog& now, const activity_tota
 }
 
 void add_permits(exposition& out, const backlog& now) {
-  out.gauge("tutti_permits_used", "Permits that steps hold, of all tags with a limit.")
-    .add(now.permits_used);
+  out.gauge("tutti_permits_used", "Permits that steps hold, of all tags.").add(now.permits_used);
   const auto limit = out.gauge("tutti_tag_permits_limit", "The limit that is set for a tag.");
   const auto used = out.gauge("tutti_tag_permits_used", "Steps that hold the tag.");
   const auto waiting = out.gauge("tutti_tag_permits_waiting", "Steps that wait for the tag.");

@@ -1,10 +1,13 @@
 #include "runtime/engine/views/backlog.hpp"
 
 #include "runtime/engine/census/state.hpp"
+#include "runtime/engine/permit/claim.hpp"
 #include "runtime/engine/permit/rows.hpp"
 #include "runtime/engine/permit/state.hpp"
+#include "runtime/engine/permit/tag_names.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/rows/tables.hpp"
 #include "runtime/engine/state/stall.hpp"
 #include "runtime/engine/state/workflow.hpp"
 
@@ -85,6 +88,24 @@ status add_permit_use(backlog& sum, const row_reader& shard, time_ms now) {
   return wait ? read : status{wait.error()};
 }
 
+/// A tag without a limit has no queue that counts its holders.
+status add_unlimited_permits(backlog& sum, const row_reader& shard) {
+  const auto range = rows::table(rows::table_named("uncounted_holders"));
+  std::string tag;
+  result<bool> is_limited = false;
+  const auto add = [&](std::string_view key, const uncounted_holder& holder) {
+    if (tag != rows::first_text(key)) {
+      tag = rows::first_text(key);
+      is_limited = is_limited_tag(shard, tag);
+    }
+    if (is_limited && !*is_limited)
+      sum.permits_used += holder.weight;
+    return is_limited && --sum.keys_left >= 0;
+  };
+  const auto read = scan_rows<uncounted_holder>(shard, range.first, range.second, add);
+  return is_limited ? read : status{is_limited.error()};
+}
+
 /// Looks only at the stall of each workflow that was due first.
 status add_stall_age(backlog& sum, const row_reader& shard, std::string_view reason, time_ms now) {
   const auto prefix = stall_prefix(reason);
@@ -116,6 +137,7 @@ status add_backlog(backlog& sum, const row_reader& shard, time_ms now) {
   for (const auto& part : {add_stored_counts(sum, shard), add_permit_use(sum, shard, now),
                            add_active_runs(sum, shard), add_run_queues(sum, shard, now)})
     TUTTI_TRY(part);
+  TUTTI_TRY(add_unlimited_permits(sum, shard));
   for (const auto reason : recorded_stall_reasons())
     TUTTI_TRY(add_stall_age(sum, shard, reason, now));
   return unit{};

@@ -65,7 +65,7 @@ def rehearse() -> None:
     plan = json.loads('{"args": {"value": ["input", "value", "int", "trusted"]}, "returns": "int"}')
     with unwinding_on_sigterm():
         function = package.step(_load("tutti._runtime.plan:identity")).function
-        _OUTPUT_ENCODER.encode(_run_function(function, plan, {"value": 1}, server, codec, Summaries(plan, {}, codec.secrets)))
+        _OUTPUT_ENCODER.encode(_run_function(function, plan, {"value": 1}, server, codec, Summaries(plan, {}, codec.secrets), {}))
     _print_losses(codec, plan)
 
 
@@ -224,12 +224,12 @@ def _check_no_upload_path(outputs: dict[str, Param], inputs: dict[str, Any], ser
 
 
 def _run_function(function: Callable[..., Any], plan: dict[str, Any], inputs: dict[str, Any], server: StepServer, codec: Codec,
-                  summaries: Summaries) -> dict[str, Param]:
+                  summaries: Summaries, params: dict[str, Any]) -> dict[str, Param]:
     if not plan:  # A step from a YAML or JSON definition has none, so the function's annotations decide.
         from tutti._values.handler import decode_arguments, encode_result
 
         arguments = decode_arguments(function, inputs, codec, strict=True)
-        return _call(function, arguments, {}, lambda result: encode_result(function, result, codec, exact=False, long_lists=True), summaries)
+        return _call(function, arguments, {}, lambda result: encode_result(function, result, codec, exact=False, step_params=params), summaries)
 
     def encode(result: Any) -> dict[str, Param]:
         try:
@@ -350,7 +350,7 @@ def _run_step(params: dict[str, Any]) -> None:
             files.receive(inputs, changes)
             try:
                 with contextlib.ExitStack() as stack:
-                    outputs = _run_function(_enter_function(stack, params, plan, codec, changes), plan, inputs, server, codec, summaries)
+                    outputs = _run_function(_enter_function(stack, params, plan, codec, changes), plan, inputs, server, codec, summaries, params)
                     _check_cached_imports(params)
             except BaseException as error:
                 if "call" in plan and isinstance(error, (Exception, Skip)) and not hasattr(error, "tutti_platform"):

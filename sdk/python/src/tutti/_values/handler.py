@@ -36,10 +36,11 @@ def decode_arguments(function: Callable[..., Any], params: Mapping[str, Any], co
     return arguments
 
 
-def encode_result(function: Callable[..., Any], result: Any, codec: Codec, exact: bool, long_lists: bool = False) -> dict[str, Param]:
+def encode_result(function: Callable[..., Any], result: Any, codec: Codec, exact: bool,
+                  step_params: Mapping[str, Any] | None = None) -> dict[str, Param]:
     """The entries of a dict that fit in a parameter are also outputs of their own, as in other step types.
 
-    With `long_lists`, so are lists of any length."""
+    With `step_params`, so are lists of any length, unless they would replace a parameter that is no list."""
     from tutti._values.annotations import schema_of_value
 
     try:
@@ -53,6 +54,7 @@ def encode_result(function: Callable[..., Any], result: Any, codec: Codec, exact
                 continue
             if len(str(tree)) <= 16 * 1024:
                 outputs[name] = {"type": schema.param_type, "value": tree}
-            elif long_lists and schema.is_array and not codec.secrets.occur_in(to_text(tree).encode()):
+            elif (step_params is not None and schema.is_array and isinstance(step_params.get(name, []), list)
+                  and not codec.secrets.occur_in(to_text(tree).encode())):
                 outputs[name] = long_list_param(tree, schema, codec)
     return outputs
