@@ -116,7 +116,7 @@ def test_yaml_loops_over_the_stored_result_of_a_function(node, result, output):
 
 def test_a_long_entry_of_a_result_does_not_replace_a_scalar_param(node):
     code = bundle(node, {"rows.py": "def make(): return {'rows': ['x' * 9000] * 3}"})
-    node.run(workflow("rows", {"job": {"id": "list", "type": "python", "bundle": code, "python": {"function": "rows:make"}, "params": {"rows": 3}}}))
+    node.run(workflow("rows", {"job": {"id": "list", "type": "Python", "bundle": code, "python": {"function": "rows:make"}, "params": {"rows": 3}}}))
 
 
 def test_a_loop_continues_after_a_failover_without_a_blob_store(start_cluster):
