@@ -253,6 +253,10 @@ TEST_CASE("blobs count against a project until their instance is removed") {
     const auto ledger = blob_owner(scope, w.options().shards);
     for (auto repetition = 0; repetition < 2; ++repetition) {
       REQUIRE(w.ask(ledger, record_blob_object{scope, std::string(64, 'a'), 100}));
+      REQUIRE(w.ask(ledger, record_blob_object{.scope = scope,
+                                               .sha256 = std::string(64, 'c'),
+                                               .size = 1000,
+                                               .is_member_log = true}));
       REQUIRE(w.ask(ledger, put_blob_rows{scope, std::string(64, 'b'), 4, 0, "data"}));
     }
   }

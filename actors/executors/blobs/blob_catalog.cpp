@@ -87,9 +87,10 @@ status blob_catalog::prepare_for_objects(const model::blob_scope& scope) const {
 }
 
 status blob_catalog::record_object(const model::blob_scope& scope, const std::string& sha256,
-                                   std::int64_t size, const std::string& checksum) const {
-  const auto done = ask_owner(scope, engine::make_message(
-                                       engine::record_blob_object{scope, sha256, size, checksum}));
+                                   std::int64_t size, const std::string& checksum,
+                                   bool is_member_log) const {
+  const auto done = ask_owner(scope, engine::make_message(engine::record_blob_object{
+                                       scope, sha256, size, checksum, is_member_log}));
   return done ? status{unit{}} : done.error();
 }
 

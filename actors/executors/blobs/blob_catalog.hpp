@@ -46,7 +46,7 @@ public:
   status prepare_for_objects(const model::blob_scope& scope) const;
 
   status record_object(const model::blob_scope& scope, const std::string& sha256, std::int64_t size,
-                       const std::string& checksum = {}) const;
+                       const std::string& checksum = {}, bool is_member_log = false) const;
 
   status confirm_deletion(engine::shard_no shard, engine::blob_objects_deleted deleted) const;
 

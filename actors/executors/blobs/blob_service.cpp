@@ -204,7 +204,7 @@ result<model::blob_ref> blob_service::store(const model::blob_scope& scope, std:
   if (ok = *exists || is_log || scope.holds_bundles() ? unit{} : catalog_.check_quota(scope, size);
       !ok)
     return count_failure(ok.error());
-  if (ok = *exists ? unit{} : commit(scope, staged, is_log); !ok)
+  if (ok = *exists ? unit{} : commit(scope, staged, is_log, true); !ok)
     return count_failure(ok.error());
   return model::blob_ref{scope.workflow_id, scope.instance_id, staged.sha256(), size};
 }
@@ -256,7 +256,7 @@ result<upload_progress> blob_service::continue_upload(const upload_piece& piece,
   }
   // The log of a step explains its failure, so it is stored even above the limit.
   TUTTI_TRY(piece.is_log ? unit{} : catalog_.check_quota(piece.scope, piece.size));
-  TUTTI_TRY(commit(piece.scope, *staged, piece.is_log));
+  TUTTI_TRY(commit(piece.scope, *staged, piece.is_log, false));
   return complete;
 }
 
@@ -299,10 +299,10 @@ result<bool> blob_service::reuse_existing(const model::blob_scope& scope, const 
   return found && *found == size;
 }
 
-status blob_service::commit(const model::blob_scope& scope, const staged_blob& staged,
-                            bool is_log) {
+status blob_service::commit(const model::blob_scope& scope, const staged_blob& staged, bool is_log,
+                            bool is_local) {
   auto ok = scope.holds_bundles() || !objects_ ? commit_rows(scope, staged, is_log)
-                                               : commit_object(scope, staged);
+                                               : commit_object(scope, staged, is_log && is_local);
   if (ok)
     counters_.written_bytes += staged.size();
   return ok;
@@ -321,13 +321,15 @@ status blob_service::commit_rows(const model::blob_scope& scope, const staged_bl
   }
 }
 
-status blob_service::commit_object(const model::blob_scope& scope, const staged_blob& staged) {
+status blob_service::commit_object(const model::blob_scope& scope, const staged_blob& staged,
+                                   bool is_member_log) {
   auto ok = catalog_.prepare_for_objects(scope);
   if (ok)
     ok = objects_->put(object_key(scope, staged.sha256()), staged.path(), staged.size(),
                        staged.sha256());
   TUTTI_TRY(ok);
-  ok = catalog_.record_object(scope, staged.sha256(), staged.size(), staged.checksum());
+  ok = catalog_.record_object(scope, staged.sha256(), staged.size(), staged.checksum(),
+                              is_member_log);
   // The instance was removed during the upload, so its directory may have been deleted already.
   if (!ok && ok.error().code == ec::not_found)
     TUTTI_TRY(delete_objects(scope));

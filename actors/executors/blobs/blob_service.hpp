@@ -105,8 +105,10 @@ private:
   result<bool> reuse_existing(const model::blob_scope& scope, const std::string& sha256,
                               std::int64_t size);
   status commit_rows(const model::blob_scope& scope, const staged_blob& staged, bool is_log);
-  status commit_object(const model::blob_scope& scope, const staged_blob& staged);
-  status commit(const model::blob_scope& scope, const staged_blob& staged, bool is_log = false);
+  status commit_object(const model::blob_scope& scope, const staged_blob& staged,
+                       bool is_member_log);
+  status commit(const model::blob_scope& scope, const staged_blob& staged, bool is_log,
+                bool is_local);
   status delete_objects(const model::blob_scope& scope);
   error count_failure(error failure);
 

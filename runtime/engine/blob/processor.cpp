@@ -63,7 +63,7 @@ public:
     if (manifest && manifest->is_complete())
       return unit{};
     // An unfinished upload of rows stays counted, because its chunks stay until the purge.
-    TUTTI_TRY(add(std::move(*usage), 0, object.size));
+    TUTTI_TRY(add(std::move(*usage), 0, object.size, is_upgraded && object.is_member_log));
     write_row(key, blob_manifest{.size = object.size,
                                  .stored_bytes = object.size,
                                  .is_object = true,
@@ -73,7 +73,7 @@ public:
 
   status on(const release_blobs& release) {
     const auto& usage = release.usage;
-    TUTTI_TRY(charge(usage, -usage.row_bytes - usage.object_bytes));
+    TUTTI_TRY(charge(usage, usage.member_log_bytes - usage.row_bytes - usage.object_bytes));
     // A purge may erase a row twice, before and after its last change.
     totals_.count = std::max<std::int64_t>(0, totals_.count - usage.count);
     totals_.row_bytes = std::max<std::int64_t>(0, totals_.row_bytes - usage.row_bytes);
@@ -163,18 +163,22 @@ private:
     return unit{};
   }
 
-  status add(blob_usage usage, std::int64_t row_bytes, std::int64_t object_bytes) {
+  status add(blob_usage usage, std::int64_t row_bytes, std::int64_t object_bytes,
+             bool is_member_log = false) {
     if (usage.count == 0) {
       usage.project = TUTTI_TRY(project_of_blobs(usage.scope, *ctx_.rows));
       if (all_speak(protocol_6, ctx_))
         usage.environment = model::environment_of(usage.scope.workflow_id);
     }
-    return change_usage(std::move(usage), 1, row_bytes, object_bytes);
+    return change_usage(std::move(usage), 1, row_bytes, object_bytes, is_member_log);
   }
 
   status change_usage(blob_usage usage, std::int64_t count, std::int64_t row_bytes,
-                      std::int64_t object_bytes) {
-    TUTTI_TRY(charge(usage, row_bytes + object_bytes));
+                      std::int64_t object_bytes, bool is_member_log = false) {
+    if (is_member_log)
+      usage.member_log_bytes += object_bytes;
+    else
+      TUTTI_TRY(charge(usage, row_bytes + object_bytes));
     usage.count += count;
     usage.row_bytes += row_bytes;
     usage.object_bytes += object_bytes;

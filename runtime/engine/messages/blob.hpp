@@ -47,6 +47,7 @@ struct record_blob_object {
   std::string sha256{};
   std::int64_t size = 0;
   std::string checksum{}; ///< as in `blob_manifest`
+  bool is_member_log = false;
 
   bool operator==(const record_blob_object&) const = default;
 
@@ -54,7 +55,8 @@ struct record_blob_object {
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "scope", &Self::scope), field(2, "sha256", &Self::sha256),
-                      field(3, "size", &Self::size), field(1065, "checksum", &Self::checksum));
+                      field(3, "size", &Self::size), field(1065, "checksum", &Self::checksum),
+                      field(1049, "is_member_log", &Self::is_member_log));
   }
 };
 
@@ -67,6 +69,8 @@ struct blob_usage {
   bool may_have_objects = false;
   std::string project{};     ///< that the bytes count against. Protocol 5
   std::string environment{}; ///< that they also count against. Protocol 6
+  /// The part of `object_bytes` that counts against neither. Protocol 6
+  std::int64_t member_log_bytes = 0;
 
   bool operator==(const blob_usage&) const = default;
 
@@ -78,7 +82,8 @@ struct blob_usage {
                       field(4, "object_bytes", &Self::object_bytes),
                       field(5, "may_have_objects", &Self::may_have_objects),
                       field(730, "project", &Self::project),
-                      field(950, "environment", &Self::environment));
+                      field(950, "environment", &Self::environment),
+                      field(1049, "member_log_bytes", &Self::member_log_bytes));
   }
 };
 
