@@ -17,6 +17,10 @@ constexpr auto look_pause = std::chrono::milliseconds{1'000};
 /// Looks between two words to supervisors that this node is in touch.
 constexpr int looks_per_word = 5;
 
+/// A supervisor kills its job 0.7 leases after the last renewal. That must be before the other
+/// members give the job up, even with the shortest lease.
+constexpr std::int64_t renewal_silence_ms = job_lease::base_ms / 4;
+
 engine::job_update expired_job(const std::string& uuid, engine::time_ms now) {
   auto update = lost_job(uuid, now);
   update.is_lease_expired = true;
@@ -27,16 +31,18 @@ std::int64_t lease_of(const search& sought) {
   return job_lease::on_member(sought.order().job.lease_ms);
 }
 
+bool had_majority_within(const job_peers& peers, std::int64_t age_ms) {
+  auto members = peers.other_members();
+  auto heard = std::count_if(members.begin(), members.end(),
+                             [&](auto& x) { return x.unheard_ms < age_ms; });
+  const auto twice = 2 * (static_cast<std::size_t>(heard) + 1);
+  return twice > members.size() + 1 || (twice == members.size() + 1 && peers.casts_vote());
+}
+
 } // namespace
 
 bool executor::in_touch() const {
-  if (!deps_.peers)
-    return true;
-  auto members = deps_.peers->other_members();
-  auto heard = std::count_if(members.begin(), members.end(),
-                             [&](auto& x) { return x.unheard_ms < job_lease::base_ms / 2; });
-  const auto twice = 2 * (static_cast<std::size_t>(heard) + 1);
-  return twice > members.size() + 1 || (twice == members.size() + 1 && deps_.peers->casts_vote());
+  return !deps_.peers || had_majority_within(*deps_.peers, job_lease::base_ms / 2);
 }
 
 std::vector<jobs::peer> executor::members_in_full() const {
@@ -315,7 +321,8 @@ void executor::on_look_around() {
       tell(step->second, end);
   if (given_up)
     doubt_queue();
-  else if (++looks_ % looks_per_word == 0)
+  else if (++looks_ % looks_per_word == 0
+           && (!has_rivals() || had_majority_within(*deps_.peers, renewal_silence_ms)))
     deps_.runner->keep_alive();
   drop_jobs_of_past_terms();
   publish_waiting();
