@@ -29,8 +29,9 @@ std::string_view without_blanks(std::string_view text) {
 std::string_view without_timestamp(std::string_view text) {
   const auto stamp = text.substr(0, text.find_first_not_of("0123456789-/:.,+TZ[] "));
   const auto end = stamp.find(' ', stamp.rfind(':'));
-  return end != std::string_view::npos && std::ranges::count(stamp, ':') >= 2 ? text.substr(end)
-                                                                              : text;
+  if (end == std::string_view::npos || std::ranges::count(stamp, ':') < 2)
+    return text;
+  return text.substr(text.substr(end).starts_with(" - ") ? end + 2 : end);
 }
 
 std::vector<output_line> split_output(std::string_view text) {

@@ -71,7 +71,7 @@ private:
     if (const auto* params = view.if_contains("params"))
       for (const auto& [name, param] : params->as_object())
         if (name != "script" && name != "command" && name != "env" && name != "kubernetes"
-            && name != "failure_log" && name != "run_url")
+            && name != "failure_log" && name != "failure_excerpt" && name != "run_url")
           results[id + "." + std::string{name}] = param.at("evaluated_result");
   }
 

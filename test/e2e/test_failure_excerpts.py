@@ -23,13 +23,15 @@ def test_the_masked_excerpt_is_shown_beside_the_old_message(start_node: Callable
     messages = []
 
     def receive(_request: object, body: dict[str, str]) -> tuple[int, str]:
-        messages.append(body["text"])
+        messages.append(body["text"].splitlines())
         return 200, ""
 
     with serving(receive) as url:
+        hook = {"chat": url, "message": "$run_message\n$failure_message\n$failure_excerpt"}
         for name, job in jobs.items():
-            node.run("workflow: " + json.dumps({"id": name, "owner": "ana", "jobs": [job], "on_failure": [{"chat": url}]}), code=1)
-    assert [EXCERPT in text and OLD_MESSAGE in text for text in messages] == [True, True, False]
+            node.run("workflow: " + json.dumps({"id": name, "owner": "ana", "jobs": [job], "on_failure": [hook]}), code=1)
+    assert [EXCERPT in text and OLD_MESSAGE in text for text, *_ in messages] == [True, True, False]
+    assert (messages[0][1:], EXCERPT in messages[1][2]) == ([OLD_MESSAGE, EXCERPT], True)
 
     step, = (step for step in node.get("/workflows/plain/instances/1/runs/1/progress")["steps"] if step["step_id"] == "load")
     assert (step["message"], step["fields"]) == (OLD_MESSAGE, {"exit_code": 1, "cause": "HINT: ask somebody", "excerpt": EXCERPT})

@@ -60,7 +60,8 @@ public:
       return;
     }
     // The engine removes quotes and dollar signs from messages, but nothing else.
-    if (name == "run_message" || name == "failure_message" || name == "failure_log")
+    if (name == "run_message" || name == "failure_message" || name == "failure_log"
+        || name == "failure_excerpt")
       values.texts.emplace_back("a; b");
     else if (count_ <= declarations_max && strict::is_built_in_param(name, from))
       values.texts.emplace_back("0");

@@ -42,7 +42,7 @@ std::string chat_value(std::string_view, std::string_view text) {
 
 /// Other params may hold a whole URL, or a part that their author has encoded.
 std::string url_value(std::string_view name, std::string_view text) {
-  if (name != "run_message" && name != "failure_message")
+  if (name != "run_message" && name != "failure_message" && name != "failure_excerpt")
     return std::string{text};
   constexpr std::string_view digits = "0123456789ABCDEF";
   std::string out;

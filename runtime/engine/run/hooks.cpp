@@ -110,6 +110,12 @@ void add_run_url(start_step& request, const model::step& hook, const run_context
   request.hook_params.append(model::run_url_param, quotable_param(url));
 }
 
+void add_failure_excerpt(start_step& request, const model::step& hook, const run_context& run,
+                         std::string_view text) {
+  if (takes_optional_param(hook, run, model::failure_excerpt_param))
+    request.hook_params.append(model::failure_excerpt_param, quotable_param(text));
+}
+
 } // namespace
 
 /// Safe to repeat: a hook that has started is left alone.
@@ -220,6 +226,10 @@ void run_processor::start_hook(std::size_t at, run_status result, const result_c
   add_run_url(request, hook, *mem_.run, *ctx_.options);
   if (takes_optional_param(hook, *mem_.run, model::failure_log_param))
     request.hook_params.append(model::failure_log_param, quotable_param(cause.log, true));
+  const auto excerpt = cause.step_id.empty()
+                         ? std::string{}
+                         : mem_.steps[mem_.run->workflow->position(cause.step_id)].cause;
+  add_failure_excerpt(request, hook, *mem_.run, excerpt.empty() ? cause.message : excerpt);
   send_start(at, std::move(request));
 }
 
@@ -248,6 +258,7 @@ bool run_processor::start_hooks_of_event(const start_event_hooks& request) {
                          {"failure_message", quotable_param(request.detail)},
                          {"run_message", quotable_param(request.message)}};
     add_run_url(start, hook, *mem_.run, *ctx_.options);
+    add_failure_excerpt(start, hook, *mem_.run, request.detail);
     send_start(at, std::move(start));
     started = true;
   }

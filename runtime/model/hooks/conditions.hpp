@@ -24,12 +24,14 @@ inline bool has_late_hook(const workflow& definition) {
 
 /// The param with the last log lines of the failed step. Only hooks that refer to it get it.
 inline constexpr char failure_log_param[] = "failure_log";
+/// The error in the logs of the failed step, or else its message. Optional in the same way.
+inline constexpr char failure_excerpt_param[] = "failure_excerpt";
 /// The address of the run in the web UI. Only hooks that refer to it get it.
 inline constexpr char run_url_param[] = "run_url";
 
 inline constexpr const char* hook_param_names[] = {"run_status",      "run_message",
                                                    "failed_step",     "failure_message",
-                                                   failure_log_param, run_url_param};
+                                                   failure_log_param, run_url_param, failure_excerpt_param};
 
 /// What the IDs of the hooks from a project's alert policy start with. Stored.
 inline constexpr std::string_view project_alert_prefix = "project_on_";

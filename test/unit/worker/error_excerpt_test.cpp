@@ -35,6 +35,10 @@ TEST_CASE("an error that a script has tolerated does not hide its last statement
   CHECK(error_excerpt("", log + "only 3 rows\n") == "only 3 rows");
 }
 
+TEST_CASE("an excerpt has neither the timestamp nor its separator") {
+  CHECK(error_excerpt("2027-01-02 12:21:47,224 - ERROR - no rows\n", "") == "ERROR - no rows");
+}
+
 TEST_CASE("ordinary output is no excerpt") {
   CHECK(error_excerpt("", "") == "");
   CHECK(error_excerpt("loading\n0 failed\n", "+ false\n\n") == "");

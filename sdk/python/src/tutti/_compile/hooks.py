@@ -25,8 +25,9 @@ _HOOK_PARAMS = {name: Builtin(name, STR) for name in ("run_status", "failed_step
 def _function_node(hook: Step[..., Any], available: Mapping[str, Expr]) -> Node:
     location, schema = function_location(hook.function), result_schema(hook.function, is_hint=not isinstance(hook, Worker))
     parameters = inspect.signature(hook.function).parameters
-    if "run_url" in parameters and parameters["run_url"].default is inspect.Parameter.empty:
-        available = {"run_url": Builtin("run_url", STR), **available}
+    for name in ("run_url", "failure_excerpt"):
+        if name in parameters and parameters[name].default is inspect.Parameter.empty:
+            available = {name: Builtin(name, STR), **available}
     for name, parameter in parameters.items():
         if name not in available and parameter.default is parameter.empty:
             raise DefinitionError(f"the hook {hook._name} cannot get the argument {name}; it can take {', '.join(available)}", location)
