@@ -53,11 +53,11 @@ groups:
           summary: A job has waited for a place for more than 15 minutes.
           description: "Add process slots or workers."
       - alert: TuttiStepStalled
-        expr: max by (job, reason) (tutti_stalled_oldest_age_seconds) > 0
+        expr: max by (job, reason) (tutti_stalled_oldest_age_seconds{reason!="worker_unassigned"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A pod does not start, or the results of a step cannot be stored.
+          summary: No node can run a step, its pod does not start, or its results cannot be stored.
           description: "Find the step and the cause with 'tutti attention'."
       - alert: TuttiNoWorker
         expr: sum by (job, step_type) (tutti_worker_jobs_waiting) > 0 unless sum by (job, step_type) (tutti_workers) > 0

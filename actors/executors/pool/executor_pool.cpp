@@ -239,6 +239,16 @@ pool_status executor_pool::status() const {
   return out;
 }
 
+std::int64_t executor_pool::unschedulable_age_ms() const {
+  const auto nodes = status();
+  std::int64_t oldest_ms = 0;
+  for (const auto& lane : own_demand())
+    if (const auto age_ms = scheduler_.wall_time() - lane.since;
+        age_ms > oldest_ms && !nodes.why_unschedulable(lane.what).empty())
+      oldest_ms = age_ms;
+  return oldest_ms;
+}
+
 void executor_pool::set_draining(std::uint64_t executor, bool draining) {
   send_to_executor({executor, pool::drain_request{draining}});
 }

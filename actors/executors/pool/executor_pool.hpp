@@ -130,6 +130,9 @@ public:
   // -- the API ------------------------------------------------------------------------------------
 
   pool_status status() const;
+
+  /// The longest wait of a job in this member's queue that no node can run; 0 without one.
+  std::int64_t unschedulable_age_ms() const;
   void set_draining(std::uint64_t executor, bool draining);
   /// `done` is called once, unless the node stops.
   void read_log(std::uint64_t executor, jobs::pool::log_request request, log_handler done);

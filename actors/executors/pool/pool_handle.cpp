@@ -51,6 +51,12 @@ result<pool_status> pool_handle::status() {
   });
 }
 
+result<std::int64_t> pool_handle::unschedulable_age_ms() {
+  return await_pool<std::int64_t>(*this, [](executor_pool& pool, const auto& done) {
+    done(pool.unschedulable_age_ms());
+  });
+}
+
 result<jobs::pool::log_piece> pool_handle::read_log(std::uint64_t executor,
                                                     jobs::pool::log_request request) {
   return await_pool<jobs::pool::log_piece>(

@@ -20,6 +20,7 @@ public:
   // The following functions wait, so they are not for the threads of actors.
 
   result<pool_status> status();
+  result<std::int64_t> unschedulable_age_ms();
 
   /// Fails with not_found if the executor is not connected, or has no such log.
   result<jobs::pool::log_piece> read_log(std::uint64_t executor, jobs::pool::log_request request);

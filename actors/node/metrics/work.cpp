@@ -1,9 +1,12 @@
 #include "actors/node/metrics/work.hpp"
 
+#include "actors/executors/pool/pool_handle.hpp"
 #include "actors/executors/workers/job_broker.hpp"
 #include "actors/node/metrics/resources.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
+#include "runtime/base/ordinary_waits.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/base/wait_reasons.hpp"
 #include "runtime/engine/index/state.hpp"
 #include "runtime/engine/views/backlog.hpp"
 
@@ -111,6 +114,19 @@ queue_summary add_process_slots(exposition& out, const node& of, engine::time_ms
   return waiting;
 }
 
+void add_stall_ages(exposition& out, const backlog& recorded, std::int64_t worker_wait_ms,
+                    std::int64_t node_wait_ms) {
+  const auto stalls = out.gauge("tutti_stalled_oldest_age_seconds",
+                                "How long the oldest stalled step has waited.");
+  const auto add = [&](std::string_view reason, std::int64_t age_ms, std::int64_t ordinary_ms) {
+    stalls.add(to_seconds(age_ms < ordinary_ms ? 0 : age_ms), {{"reason", std::string{reason}}});
+  };
+  for (const auto& [reason, age_ms] : recorded.stall_ages_ms)
+    add(reason, age_ms, 0);
+  add(wait_reason::process_slot, node_wait_ms, ordinary_node_wait_ms);
+  add(wait_reason::worker_unassigned, worker_wait_ms, ordinary_worker_wait_ms);
+}
+
 } // namespace
 
 bool add_work(exposition& out, node& of, const std::vector<keeper_report>& keepers) {
@@ -136,12 +152,12 @@ bool add_work(exposition& out, node& of, const std::vector<keeper_report>& keepe
   add_queue("processes", add_process_slots(out, of, now));
   // If the keepers did not answer in time, the broker on the same threads will not either.
   const auto broker = keepers.empty() ? jobs::broker_counts{} : of.broker()->counts();
-  add_queue("workers", add_workers(out, broker));
+  const auto workers = add_workers(out, broker);
+  add_queue("workers", workers);
   add_queue("messages", messages);
-  const auto stalls = out.gauge("tutti_stalled_oldest_age_seconds",
-                                "How long the oldest stalled step has waited.");
-  for (const auto& [reason, age_ms] : sum.stall_ages_ms)
-    stalls.add(to_seconds(age_ms), {{"reason", reason}});
+  const auto node_wait_ms = keepers.empty() ? result<std::int64_t>{0}
+                                            : of.executors()->unschedulable_age_ms();
+  add_stall_ages(out, sum, workers.oldest_age_ms, node_wait_ms ? *node_wait_ms : 0);
   return readable && sum.complete();
 }
 

@@ -1,5 +1,6 @@
 #include "runtime/engine/views/why/job_waits.hpp"
 
+#include "runtime/base/ordinary_waits.hpp"
 #include "runtime/base/wait_reasons.hpp"
 #include "runtime/engine/job/resource_request.hpp"
 #include "runtime/engine/step/cache.hpp"
@@ -13,10 +14,6 @@ namespace tutti::engine::views::reasons {
 using model::step_status;
 
 namespace {
-
-constexpr std::int64_t ordinary_worker_wait_ms = 60'000;
-/// An autoscaler may have to start a machine.
-constexpr std::int64_t ordinary_node_wait_ms = 300'000;
 
 stall stall_after(const reason& why, std::int64_t ordinary_ms) {
   return {.reason = why.code.reason, .since = why.since, .due = why.since + ordinary_ms};
