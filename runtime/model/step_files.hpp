@@ -76,10 +76,10 @@ struct job_file_report {
   std::vector<std::string> warnings{};
   file_failure failure = file_failure::none;
   std::string message{}; ///< of the failure
-  /// The first of the `warnings` about an output file, and about an attachment, that was not
-  /// stored.
+  /// The first of the `warnings` about an output file that was not stored.
   std::string lost_output{};
-  std::string lost_attachment{};
+  /// The first about an attachment that was not stored, or an output file that was not written.
+  std::string tolerated_loss{};
 
   bool operator==(const job_file_report&) const = default;
 
@@ -88,7 +88,7 @@ struct job_file_report {
     return field_list(field(1, "files", &Self::files), field(2, "warnings", &Self::warnings),
                       field(3, "failure", &Self::failure), field(4, "message", &Self::message),
                       field(1035, "lost_output", &Self::lost_output),
-                      field(1036, "lost_attachment", &Self::lost_attachment));
+                      field(1036, "tolerated_loss", &Self::tolerated_loss));
   }
 };
 

@@ -15,7 +15,7 @@ from pod_harness import SHELL_IMAGE, PodNamespace, mounting
 
 PATHS = ("member", "executor", "executor_pod", "plain_pod")
 # A plain pod has no output files.
-CASES = [(ending, path) for ending in ENDINGS for path in PATHS if (ending, path) != ("lost_file", "plain_pod")]
+CASES = [(ending, path) for ending in ENDINGS for path in PATHS if path != "plain_pod" or "output_files" not in ENDINGS[ending].keys]
 
 
 def start_node(ending, directory, stack, *options):

@@ -168,12 +168,12 @@ public:
   void store_attachments(int root) {
     auto listed = worker::attachment_names(root);
     if (!listed)
-      return warn_of_loss(report_.lost_attachment,
+      return warn_of_loss(report_.tolerated_loss,
                           fmt::format("No attachment is stored from $TUTTI_ATTACHMENTS: {}",
                                       listed.error().message));
     auto& names = *listed;
     if (names.size() > attachments_max)
-      warn_of_loss(report_.lost_attachment,
+      warn_of_loss(report_.tolerated_loss,
                    fmt::format("Only the first {} attachments are stored", attachments_max));
     names.resize(std::min(names.size(), attachments_max));
     for (const auto& name : names) {
@@ -182,8 +182,8 @@ public:
       if (file)
         report_.files.push_back(std::move(*file));
       else
-        warn_of_loss(report_.lost_attachment, fmt::format("Cannot store the attachment {:?}: {}",
-                                                          name, file.error().message));
+        warn_of_loss(report_.tolerated_loss, fmt::format("Cannot store the attachment {:?}: {}",
+                                                         name, file.error().message));
       if (!file && !is_permanent(file.error()))
         return;
     }
@@ -208,7 +208,7 @@ public:
       }
     for (const auto& pattern : plan_.outputs)
       if (!search.has_matched(pattern))
-        warn(fmt::format("No file in the working directory matches the output file [{}]", pattern));
+        warn_of_unmatched(pattern);
     std::vector<model::step_file> files;
     for (const auto& path : paths) {
       auto file = store(root->get(), path, file_kind::output);
@@ -240,6 +240,16 @@ private:
                             .sha256 = blob->sha256,
                             .size = blob->size,
                             .executable = file.executable};
+  }
+
+  /// A wildcard makes an output optional.
+  void warn_of_unmatched(const std::string& entry) {
+    auto message = fmt::format("No file in the working directory matches the output file [{}]",
+                               entry);
+    if (entry.find_first_of("*?") == std::string::npos)
+      warn_of_loss(report_.tolerated_loss, std::move(message));
+    else
+      warn(std::move(message));
   }
 
   void warn(std::string message) {

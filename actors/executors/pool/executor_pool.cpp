@@ -242,7 +242,7 @@ pool_status executor_pool::status() const {
 std::int64_t executor_pool::unschedulable_age_ms() const {
   const auto nodes = status();
   std::int64_t oldest_ms = 0;
-  for (const auto& lane : own_demand())
+  for (const auto& lane : scheduler_.waiting_jobs())
     if (const auto age_ms = scheduler_.wall_time() - lane.since;
         age_ms > oldest_ms && !nodes.why_unschedulable(lane.what).empty())
       oldest_ms = age_ms;

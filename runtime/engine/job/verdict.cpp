@@ -159,7 +159,7 @@ attempt_verdict verdict_on_clean_exit(const job_ending& ending) {
   const auto& files = ending.report.files;
   const auto loss = lost_output_of(files);
   if (loss.empty() || !ending.strict_outputs)
-    return {.warning = loss.empty() ? files.lost_attachment : loss};
+    return {.warning = loss.empty() ? files.tolerated_loss : loss};
   return {verdict_kind::non_retryable, loss,
           ending.place == job_place::plain_pod ? failure_reason::invalid_outputs
                                                : failure_reason::invalid_files};

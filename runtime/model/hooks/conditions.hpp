@@ -29,9 +29,9 @@ inline constexpr char failure_excerpt_param[] = "failure_excerpt";
 /// The address of the run in the web UI. Only hooks that refer to it get it.
 inline constexpr char run_url_param[] = "run_url";
 
-inline constexpr const char* hook_param_names[] = {"run_status",      "run_message",
-                                                   "failed_step",     "failure_message",
-                                                   failure_log_param, run_url_param, failure_excerpt_param};
+inline constexpr const char* hook_param_names[]
+  = {"run_status",      "run_message", "failed_step",        "failure_message",
+     failure_log_param, run_url_param, failure_excerpt_param};
 
 /// What the IDs of the hooks from a project's alert policy start with. Stored.
 inline constexpr std::string_view project_alert_prefix = "project_on_";

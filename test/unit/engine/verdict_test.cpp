@@ -48,7 +48,7 @@ TEST_CASE("the verdict on a job does not depend on where it ran") {
     check_in_all_places(report, true, ending_kind::non_retryable, "");
   }
   SUBCASE("a lost attachment") {
-    report.files.lost_attachment = "too large";
+    report.files.tolerated_loss = "too large";
     check_in_all_places(report, true, ending_kind::succeeded, "too large");
   }
 }
