@@ -32,7 +32,7 @@ DAILY = f"""workflow:
         ranges: {{n: {{from: 1, to: 2}}}}
         jobs:
           - subworkflow: {{id: call, subworkflow_id: sales.child, subworkflow_version: default}}
-    - job: {{id: check, type: shell, script: exit 3, retry: {{errors: 1, backoff: 1s}}}}
+    - job: {{id: check, type: shell, script: echo ERROR no rows; exit 3, retry: {{errors: 1, backoff: 1s}}}}
 """
 # The parent of each run and attempt of DAILY.
 TREE = {"sales.daily": None, "sales.daily.load": "sales.daily", "sales.daily.each": "sales.daily", "sales.daily.check": "sales.daily",
@@ -153,6 +153,7 @@ def test_openlineage_events_form_a_tree_with_datasets_and_errors(node, receiver)
     assert {parent["root"]["run"]["runId"] for parent in parents.values() if parent} == {ends["sales.daily"]["run"]["runId"]}
     assert {name for name, end in ends.items() if end["eventType"] == "FAIL"} == {"sales.daily", "sales.daily.check"}
     assert "3" in ends["sales.daily.check"]["run"]["facets"]["errorMessage"]["message"]
+    assert ends["sales.daily.check"]["run"]["facets"]["errorMessage"]["stackTrace"] == "ERROR no rows"
     assert (ends["sales.daily.load"]["inputs"], ends["sales.daily.load"]["outputs"]) == ([ORDERS], [REPORT])
     headers = receiver.accepted("/api/v1/lineage")[0].headers
     assert (headers["authorization"], headers["x-team"], headers["content-type"]) == ("Bearer open-sesame", "data", "application/json")
@@ -167,6 +168,7 @@ def test_a_run_is_one_trace_with_its_loops_and_subworkflows(node, receiver, path
     assert len({(span["trace"], span["service"]) for span in spans}) == 1
     assert [(span["name"], span["attributes"]["tutti.status"]) for span in spans if span["code"] == 2] == [
         ("sales.daily.check", "USER_FAILED"), ("sales.daily.check", "FATALLY_FAILED"), ("sales.daily", "FAILED")]
+    assert {span["attributes"]["tutti.error.excerpt"] for span in spans if span["code"] == 2} == {"ERROR no rows"}
     run = node.get("/workflows/sales.daily/instances/1/runs/1")
     (root,) = (span for span in spans if not span["parent"])
     assert (root["start"], root["end"], root["service"]) == (run["start_time"] * 10**6, run["end_time"] * 10**6, "prod")

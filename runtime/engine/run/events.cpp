@@ -29,12 +29,16 @@ std::string run_event_tags(const run_context& run) {
   return model::to_text(boost::json::value(std::move(all)));
 }
 
-std::string run_event_failure(const instance_memory& memory, model::run_status to) {
+void add_run_event_failure(logged_event& event, const instance_memory& memory,
+                           model::run_status to) {
   for (const auto& step : memory.steps)
-    if (!step.failure.empty() && step.brief.status != model::step_status::stopped)
-      return step.failure;
-  return memory.state.ended_by.empty() ? fmt::format("the run is {}", to_string(to))
-                                       : memory.state.ended_by;
+    if (!step.failure.empty() && step.brief.status != model::step_status::stopped) {
+      event.failure = step.failure;
+      event.excerpt = step.cause;
+      return;
+    }
+  event.failure = memory.state.ended_by.empty() ? fmt::format("the run is {}", to_string(to))
+                                                : memory.state.ended_by;
 }
 
 } // namespace
@@ -52,7 +56,7 @@ void run_processor::record_status_event(model::run_status to) {
   event->start_time = event->starts ? ctx_.now : mem_.state.start_time;
   event->result = run_event_result(to);
   if (event->result == event_result::failed)
-    event->failure = run_event_failure(mem_, to);
+    add_run_event_failure(*event, mem_, to);
   record_event(std::move(*event), ctx_, out_);
 }
 

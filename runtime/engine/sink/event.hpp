@@ -64,6 +64,7 @@ struct logged_event {
   event_result result = event_result::none;
   std::int64_t start_time = 0;
   std::string failure{};
+  std::string excerpt{}; ///< the `job_error_line` of that failure; empty before protocol 6
   std::string workflow_uuid{};
   std::string correlation_id{};
   std::string owner{};
@@ -100,7 +101,7 @@ struct logged_event {
       field(21, "previous_active_version", &Self::previous_active_version),
       field(22, "snapshot_id", &Self::snapshot_id), field(23, "internal_id", &Self::internal_id),
       field(670, "nominal_time", &Self::nominal_time), field(672, "keys", &Self::keys),
-      field(673, "triggers", &Self::triggers));
+      field(673, "triggers", &Self::triggers), field(1050, "excerpt", &Self::excerpt));
   }
 };
 

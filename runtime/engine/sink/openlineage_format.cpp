@@ -93,6 +93,8 @@ boost::json::object lineage_event(const logged_event& event, event_result result
     facets["errorMessage"]
       = lineage_facet("1-0-1", "ErrorMessageRunFacet",
                       {{"message", event.failure}, {"programmingLanguage", "unknown"}});
+  if (result == event_result::failed && !event.excerpt.empty())
+    facets["errorMessage"].as_object()["stackTrace"] = event.excerpt;
   return {{"eventType", lineage_event_types.at(static_cast<std::size_t>(result))},
           {"eventTime", lineage_time(is_start ? event.start_time : event.time)},
           {"producer", lineage_producer},

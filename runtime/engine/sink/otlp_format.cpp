@@ -38,6 +38,8 @@ boost::json::array otlp_attributes(const logged_event& event) {
     add_otlp_attribute(attributes, "tutti.step.id", scope.step_id);
     add_otlp_attribute(attributes, "tutti.step.attempt", scope.attempt);
   }
+  if (!event.excerpt.empty())
+    add_otlp_attribute(attributes, "tutti.error.excerpt", event.excerpt);
   if (event.nominal_time != 0)
     add_otlp_attribute(attributes, "tutti.run.nominal_time", lineage_time(event.nominal_time));
   for (const auto& [name, value] : event.keys)

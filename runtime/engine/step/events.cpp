@@ -50,8 +50,10 @@ void step_processor::record_status_event() {
                     ? before != model::step_status::running && !attempt.is_past_first_call()
                         && std::ranges::count(entered_, model::step_status::starting) > 0
                     : event->result != event_result::none;
-  if (event->result == event_result::failed)
+  if (event->result == event_result::failed) {
     event->failure = failure_text(attempt);
+    event->excerpt = job_error_line(attempt);
+  }
   if (event->result != event_result::none) {
     constexpr std::size_t listed_max = 200;
     const auto report = model::data_report_of(attempt.artifacts).value_or(model::data_report{});
