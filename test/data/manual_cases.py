@@ -160,7 +160,7 @@ CASES = {
         """),
     "guide/loops:doubling": Case(" 128\n"),
     "guide/notifications:orders": Case((f"mail to data@example.com…{FAILED_LOAD}",
-                                        "POST /chat.example.com/hooks/7…No orders for 20260105: …exit … 1",
+                                        "POST /chat.example.com/hooks/7…No orders for 20260105: …load",
                                         f"open-ticket orders/1 {FAILED_LOAD}"), "FAILED", {"load": "FATALLY_FAILED"}, failing="/opt/orders/load"),
     "guide/notifications:on_failure": Case(("POST /chat.example.com/chat/data-team", f"POST /pager.example.com/events Bearer {SECRET}",
                                             "mail as alerts to data@example.com"), "FAILED", {"work": "FATALLY_FAILED"}, failing=PROGRAM),
