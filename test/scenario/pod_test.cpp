@@ -99,6 +99,20 @@ TEST_CASE("what a pod prints and what its job uploads become params, and what it
   CHECK(artifact.at("type") == "KUBERNETES");
 }
 
+TEST_CASE("a pod warns if its log lacks the outputs that its command prints") {
+  for (const std::string command : {"work", "echo MAESTRO_OUTPUT_START_TOKEN"})
+    for (const std::string outputs : {"", R"({"n":5})"}) {
+      world w;
+      w.options().kubernetes = true;
+      w.push("jobs: [job: {id: a, type: kubernetes, kubernetes: {image: i, entrypoint: " + command
+             + "}}]\n");
+      w.start();
+      w.pod("a", phase::succeeded, {}, outputs);
+      CHECK(w.run() == "SUCCEEDED");
+      CHECK(w.step_tells("a", "has no outputs") == (command != "work" && outputs.empty()));
+    }
+}
+
 TEST_CASE("an upload that no step asks for goes after a time") {
   world w;
   w.options().kubernetes = true;

@@ -29,6 +29,10 @@ constexpr auto no_kubernetes
   = "Steps of this type require Kubernetes, which is not configured on this node: set the tuttid "
     "option kubernetes-api, or run tuttid in a pod with a service account";
 
+constexpr auto missing_pod_outputs
+  = "The pod's command has output markers, but its log has no outputs. Kubernetes may have rotated "
+    "the log: print the outputs last, or upload them";
+
 /// Under which uploads of pods are kept.
 constexpr auto pod_job_type = "Kubernetes";
 
@@ -54,6 +58,14 @@ job_update report_of_finished_pod(const pod_state& pod) {
   if (pod.has_failed_container)
     report.excerpt = error_excerpt({}, pod.last_lines);
   return report;
+}
+
+/// Kubernetes does not say whether it has rotated a log, so only the command can show a loss.
+bool pod_command_prints_outputs(const model::param_map& params) {
+  const auto* settings = params.find("kubernetes");
+  return settings != nullptr && settings->evaluated_result
+         && model::json_text(*settings->evaluated_result).find("MAESTRO_OUTPUT_START")
+              != std::string::npos;
 }
 
 job_update report_of_lost_pod(const pod_update& update) {
@@ -266,8 +278,12 @@ void pod_executor::on(const output_data_told& x) {
   const auto continues = requested_outcome(attempt_, request) == outcome_kind::rescheduled;
   if (pod_->succeeded && mem_.state.external_id && !continues)
     external_work_.record({});
+  auto report = report_of_finished_pod(*pod_);
+  if (printed.empty() && uploaded.empty() && mem_.params
+      && pod_command_prints_outputs(*mem_.params))
+    report.files.tolerated_loss = missing_pod_outputs;
   const auto verdict
-    = judge_attempt({.report = report_of_finished_pod(*pod_),
+    = judge_attempt({.report = report,
                      .place = job_ending::place_type::plain_pod,
                      .strict_outputs = mem_.definition().strict_outputs.value_or(false)});
   if (verdict.has_failed()) {
