@@ -56,6 +56,10 @@ def test_failures_are_grouped_across_workflows_and_a_cause_can_be_restarted(node
     network, disk = node.get("/failures?q=outage-")["causes"]
     assert (network["count"], network["workflow_count"], disk["count"]) == (2, 2, 1)
     assert {x["failed_step"]["step_id"] for x in network["runs"]} == {"a", "b"}
+    first = node.get("/failures?q=outage-&all=true&first=1")
+    rest = f"/failures?q=outage-&cursor={first['page_info']['end_cursor']}"
+    assert first["causes"] + node.get(f"{rest}&all=true")["causes"] == [disk, network]
+    assert node.call("GET", rest).status == 400
     fixed.touch()
     for run in network["runs"]:
         instance = f"/workflows/{run['workflow_id']}/instances/{run['workflow_instance_id']}"

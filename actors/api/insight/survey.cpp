@@ -22,6 +22,7 @@
 #include "runtime/engine/views/partitions/partitions.hpp"
 #include "runtime/engine/views/search/timeline.hpp"
 #include "runtime/engine/views/search/workflow_groups.hpp"
+#include "runtime/engine/views/survey/failures.hpp"
 #include "runtime/engine/views/survey/history.hpp"
 #include "runtime/engine/views/survey/resume_plan.hpp"
 #include "runtime/model/environments/names.hpp"
@@ -69,6 +70,16 @@ survey::query run_query(filter_reader& filters, std::int64_t first, std::int64_t
   return asked;
 }
 
+/// Nothing for a summary. With `all=true`, the route has pages instead.
+std::optional<std::string> cursor_of_all(filter_reader& filters) {
+  auto cursor = filters.text("cursor");
+  if (filters.flag("all"))
+    return cursor;
+  if (!cursor.empty())
+    filters.refuse("cursor", cursor, "no cursor without all=true");
+  return std::nullopt;
+}
+
 json_result survey_runs(survey_call& call) {
   const auto asked = run_query(call.filters, 50);
   const auto filter = read_run_filter(call.filters);
@@ -81,8 +92,9 @@ json_result survey_timeline(survey_call& call) {
   auto& filters = call.filters;
   auto query = filters.workflows();
   if (find_value(call.params.asked().query, "first"))
-    return bad_request("the timeline has no pages; to limit its size, use runs instead of first");
+    return bad_request("to limit the size of the timeline, use runs instead of first");
   query.first = static_cast<std::size_t>(filters.number("runs", runs_max, 1, runs_max));
+  query.cursor = filters.text("cursor");
   query.since = filters.time("since", query.now - survey_day_ms);
   query.until = std::min(query.now + filters.duration("ahead", survey_day_ms / 4),
                          survey::far_future_ms);
@@ -151,20 +163,19 @@ json_result survey_attention(survey_call& call) {
   add_node_capacities(call.rows, call.deps);
   auto asked = call.filters.workflows();
   asked.since = call.filters.time("since", asked.now - survey_day_ms);
-  const auto is_paged = call.filters.flag("all");
-  asked.cursor = call.filters.text("cursor");
-  if (!is_paged && !asked.cursor.empty())
-    call.filters.refuse("cursor", asked.cursor, "no cursor without all=true");
+  const auto cursor = cursor_of_all(call.filters);
+  asked.cursor = cursor.value_or("");
   TUTTI_TRY(call.filters.check());
-  return is_paged ? survey::attention_page(call.rows, asked, call.platform_problems)
-                  : survey::attention(call.rows, asked, call.platform_problems);
+  return cursor ? survey::attention_page(call.rows, asked, call.platform_problems)
+                : survey::attention(call.rows, asked, call.platform_problems);
 }
 
 json_result survey_resume_plan(survey_call& call) {
   const auto first = call.filters.number("first", 200, 1, 10'000);
+  const auto cursor = call.filters.text("cursor");
   TUTTI_TRY(call.filters.check());
-  auto plan = TUTTI_TRY(
-    engine::views::resume_plan(call.rows, call.deps.now(), static_cast<std::size_t>(first)));
+  auto plan = TUTTI_TRY(engine::views::resume_plan(call.rows, call.deps.now(),
+                                                   static_cast<std::size_t>(first), cursor));
   const auto ids = TUTTI_TRY(call.deps.secrets->key_ids_in_use());
   const auto ring = call.deps.secrets->keys();
   auto& keys = plan.as_object()["secret_keys"].emplace_array();
@@ -176,8 +187,11 @@ json_result survey_resume_plan(survey_call& call) {
 json_result survey_failures(survey_call& call) {
   auto query = call.filters.workflows();
   query.since = call.filters.time("since", query.now - survey_day_ms);
-  const auto ok = call.filters.check();
-  return ok ? survey::failure_causes(call.rows, query) : ok.error();
+  const auto cursor = cursor_of_all(call.filters);
+  query.cursor = cursor.value_or("");
+  TUTTI_TRY(call.filters.check());
+  return cursor ? survey::failure_causes_page(call.rows, query)
+                : survey::failure_causes(call.rows, query);
 }
 
 json_result survey_breakpoints(survey_call& call) {
@@ -324,8 +338,9 @@ json_result survey_catalog_entry(survey_call& call) {
   const auto focus = call.filters.text("focus");
   if (!focus.starts_with("signal:") && !focus.starts_with("dataset:"))
     call.filters.refuse("focus", focus, "signal:NAME or dataset:NAMESPACE/NAME");
+  const auto cursor = cursor_of_all(call.filters);
   const auto ok = call.filters.check();
-  return ok ? survey::data_catalog_entry(call.rows, focus, call.deps.now()) : ok.error();
+  return ok ? survey::data_catalog_entry(call.rows, focus, call.deps.now(), cursor) : ok.error();
 }
 
 json_result survey_stale_runs(survey_call& call) {

@@ -54,9 +54,22 @@ public:
     return count;
   }
 
+  boost::json::array plan_in_pages() const {
+    boost::json::array items;
+    for (std::string cursor;;) {
+      const auto page = views::resume_plan(reader(), now, 1, cursor).value();
+      for (const auto& item : page.at("elements").as_array())
+        items.push_back(item);
+      if (page.at("page_info").at("has_next_page") == false)
+        return items;
+      cursor = page.at("page_info").at("end_cursor").as_string().c_str();
+    }
+  }
+
   doctest::String plan() const {
     const auto made = views::resume_plan(reader(), now, 100);
     REQUIRE(made.has_value());
+    CHECK(plan_in_pages() == made->at("elements").as_array());
     std::string text;
     for (const auto& item : made->at("elements").as_array())
       text += std::string{item.at("kind").as_string()} + ": "

@@ -1,5 +1,6 @@
 #include "runtime/engine/views/catalog/unwritten_tables.hpp"
 #include "runtime/engine/views/projects/usage.hpp"
+#include "runtime/engine/views/survey/failures.hpp"
 #include "test/scenario/lists/list_world.hpp"
 
 using namespace tutti;
@@ -78,6 +79,7 @@ std::map<std::string, std::size_t> reads_of_lists(const list_world& w, const lis
   note("run search", search_runs(rows, request, {.triggers = {run_trigger::schedule}}));
   note("signals", survey::data_catalog(rows, {.first = 8, .now = w.now}));
   note("datasets", survey::data_catalog(rows, {.lists_datasets = true, .first = 8, .now = w.now}));
+  note("entry", survey::data_catalog_entry(rows, "dataset:db/mart.team50_w1", w.now, ""));
   note("lineage", survey::lineage(rows, {.focus = "team50_w1", .affected = true}));
   note("project", views::project_usage(rows, {.name = "team50"}));
   note("table hint", boost::json::value(views::unwritten_table_text(rows, "table:team50/db/x")));
@@ -87,6 +89,7 @@ std::map<std::string, std::size_t> reads_of_lists(const list_world& w, const lis
   note("starts", starts(rows, request));
   note("attention", attention(rows, request));
   note("failures", failure_causes(rows, request));
+  note("failure pages", failure_causes_page(rows, request));
   note("timeline", run_timeline(rows, request));
   note("groups", workflow_groups(rows, request));
   return counts;

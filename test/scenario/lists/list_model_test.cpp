@@ -1,4 +1,5 @@
 #include "runtime/base/text.hpp"
+#include "runtime/engine/views/survey/failures.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "test/scenario/lists/list_world.hpp"
 
@@ -81,9 +82,13 @@ std::map<std::string, lines> filter_all(const list_world& w, const list_caller& 
       lists["datasets"].insert(list_world::table_of(id));
     if (is_production && id.ends_with('3'))
       lists["attention"].insert("failed" + id);
+    if (is_production && id.ends_with('3'))
+      lists["last failures"].insert(id);
     for (const auto& [name, run] : read.last_runs(id, 100)) {
       const auto line = fmt::format("{}/{}", id, name.instance_id);
       lists["runs"].insert(line);
+      if (is_production && id.ends_with('3'))
+        lists["failures"].insert(line);
       if (run.trigger == run_trigger::schedule)
         lists["scheduled"].insert(line);
       if (run.day == w.now / 86'400'000)
@@ -96,14 +101,25 @@ std::map<std::string, lines> filter_all(const list_world& w, const list_caller& 
   return lists;
 }
 
-lines timeline_lines(const shard_reader& rows, const survey::query& request) {
-  lines found;
-  const auto timeline = survey::run_timeline(rows, request).value();
-  for (const auto& project : timeline.at("projects").as_array())
+/// The page with its runs as `elements`.
+views::json_result timeline_runs(const shard_reader& rows, const survey::query& request) {
+  auto page = survey::run_timeline(rows, request).value();
+  auto& found = page.as_object()["elements"].emplace_array();
+  for (const auto& project : page.at("projects").as_array())
     for (const auto& lane : project.at("workflows").as_array())
       for (const auto& run : lane.at("runs").as_array())
-        found.insert(survey::text_in(lane.as_object(), "workflow_id") + model::to_text(run));
-  return found;
+        found.push_back(
+          boost::json::object{{"id", lane.at("workflow_id")}, {"run", model::to_text(run)}});
+  return page;
+}
+
+views::json_result failed_runs(const shard_reader& rows, const survey::query& request) {
+  auto page = survey::failure_causes_page(rows, request).value();
+  auto& found = page.as_object()["elements"].emplace_array();
+  for (const auto& cause : page.at("causes").as_array())
+    for (const auto& run : cause.at("runs").as_array())
+      found.push_back(run);
+  return page;
 }
 
 std::multimap<std::string, lines> read_lists(const shard_reader& rows, survey::query request) {
@@ -132,10 +148,16 @@ std::multimap<std::string, lines> read_lists(const shard_reader& rows, survey::q
   request.first = 1;
   add("attention", {"kind", "workflow_id"},
       [&](const auto& page) { return attention_page(rows, page); });
+  const auto failures = [&](const auto& page) { return failed_runs(rows, page); };
+  add("failures", {"workflow_id", "workflow_instance_id"}, failures);
+  request.since = request.now + 1;
+  add("last failures", {"workflow_id"}, failures);
+  request.since = 0;
   request.first = 1000;
   request.next_only = true;
   add("starts", {"workflow_id"}, [&](const auto& page) { return starts(rows, page); });
-  lists.emplace("timeline", timeline_lines(rows, request));
+  request.first = 7;
+  add("timeline", {"id", "run"}, [&](const auto& page) { return timeline_runs(rows, page); });
   request.inactive = true;
   add("inactive", {"workflow_id"}, workflows);
   return lists;
@@ -219,6 +241,85 @@ TEST_CASE("the pages of attention have the workflows that the summary cannot ins
   CHECK(survey::attention(w.reader(), request)->at("incomplete") == true);
   const auto page_of = [&](const auto& page) { return attention_page(w.reader(), page); };
   CHECK(all_pages(request, {"kind"}, page_of).count("failing") == 120);
+}
+
+TEST_CASE("thousands of other failures neither shrink a page of attention nor hide a failure") {
+  list_world w;
+  for (const auto* id : {"a3", "b3"}) {
+    w.add({.id = id, .owner = "ana"});
+    w.start(id);
+  }
+  w.pass(1);
+  const auto real_rows = w.rows_of_shard(0).items;
+  run_summary other;
+  other.status = model::run_status::failed;
+  other.end_time = w.now;
+  for (auto instance = 1; instance <= 5600; ++instance)
+    w.rows_of_shard(0).items[rows::ended_run("other", instance, 1, other)] = "";
+  survey::query request;
+  request.now = w.now;
+  const auto first = attention_page(w.reader(), request).value();
+  CHECK(first.at("incomplete") == false);
+  CHECK(first.at("elements").as_array().size() == 2);
+  const auto failures = [&](const auto& page) { return failed_runs(w.reader(), page); };
+  CHECK(all_pages(request, {"workflow_id"}, failures) == lines{"a3", "b3"});
+  for (const auto* bad : {"x", ".", "WQ.WQ", "__________8.WQ"}) {
+    request.cursor = bad;
+    CHECK(failure_causes_page(w.reader(), request).error().code == ec::bad_request);
+  }
+  w.rows_of_shard(0).items = real_rows;
+}
+
+TEST_CASE("the pages of the timeline have all runs in progress") {
+  list_world w;
+  w.push(one_job());
+  auto& shard = w.rows_of_shard(shard_of(workflow_entity("wf"), w.options().shards));
+  for (auto instance = 1; instance <= 2010; ++instance)
+    shard.items["A" + rows::summary("wf", instance, 1).substr(1)] = "";
+  const auto runs = [&](const auto& page) { return timeline_runs(w.reader(), page); };
+  CHECK(all_pages({}, {"run"}, runs).size() == 2010);
+  std::erase_if(shard.items, [](const auto& row) { return row.first.starts_with('A'); });
+}
+
+TEST_CASE("the pages of lineage and of a catalog entry have all users of a table") {
+  use_world w{true};
+  lines readers;
+  auto request = definition(one_job(), {});
+  const auto add = [&](const std::string& id, bool writes) {
+    request.workflow.id = id;
+    REQUIRE(w.ask(workflow_entity(id), push_definition{request, {"tester", {}, false}}));
+    datasets_used used{.instance_id = 1, .step_id = "a"};
+    (writes ? used.outputs : used.inputs).push_back({.name_space = "db", .name = "orders"});
+    w.post(workflow_entity(id), make_message(std::move(used)));
+  };
+  for (auto number = 0; number < 1005; ++number)
+    add(*readers.insert(fmt::format("r{}", number)), false);
+  add("writer", true);
+  w.settle();
+  const std::string focus = "dataset:db/orders";
+  const auto in_entry = [&](const char* side) {
+    return all_pages({}, {"workflow_id"}, [&](const survey::query& page) {
+      auto entry = survey::data_catalog_entry(w.reader(), focus, w.now, page.cursor);
+      entry->as_object()["elements"] = boost::json::value(entry->at(side));
+      return entry;
+    });
+  };
+  const auto in_lineage = [&](const char* cursors) {
+    lines found;
+    auto page = survey::lineage(w.reader(), {.focus = focus}).value();
+    while (const auto* next = page.as_object().if_contains(cursors)) {
+      page = survey::lineage(w.reader(), {.cursor = next->at(0).as_string().c_str()}).value();
+      CHECK(page.at("incomplete") == false);
+      for (const auto& node : page.at("nodes").as_array())
+        if (node.at("kind") == "workflow")
+          found.insert(survey::text_in(node.as_object(), "name"));
+    }
+    return found;
+  };
+  CHECK(in_entry("consumers") == readers);
+  CHECK(in_entry("producers") == lines{"writer"});
+  CHECK(in_lineage("next_cursors") == readers);
+  CHECK(in_lineage("upstream_cursors") == lines{"writer"});
 }
 
 TEST_CASE("a grant on a project or a connection reaches its tables") {

@@ -37,6 +37,8 @@ public:
     };
   }
 
+  using use_world::rows_of_shard;
+
   std::map<std::string, listed_workflow> workflows;
 
   void add(const listed_workflow& one) {

@@ -3,6 +3,7 @@
 #include "tools/ctl/actions/ca_rotation.hpp"
 #include "tools/ctl/actions/cluster_settings.hpp"
 #include "tools/ctl/actions/lists.hpp"
+#include "tools/ctl/api/paging.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 #include "tools/ctl/output/executor_text.hpp"
@@ -168,11 +169,27 @@ std::string resume_plan_page(const json_value& plan, const look& how) {
     out += (is_incomplete ? "and at least " : "and ") + counted(more, "further item") + "\n";
   else if (is_incomplete)
     out += "There are too many timers to check them all.\n";
+  if (text_of(member(plan, "page_info"), "has_next_page") == "true")
+    out += "List everything with: tutti cluster resume --list-all\n";
   return out + "Nothing was changed. Resume with: tutti cluster resume\n";
 }
 
+result<json_value> read_resume_plan(const invocation& call) {
+  const std::string route = "/api/v3/cluster/resume-plan";
+  auto plan = TUTTI_TRY(call.link().get(route));
+  if (!call.given.has("list-all") || text_of(member(plan, "page_info"), "has_next_page") != "true")
+    return plan;
+  auto items = TUTTI_TRY(read_all_pages(call.link(), route));
+  auto& whole = plan.as_object();
+  whole.erase("page_info");
+  whole["incomplete"] = false;
+  whole["count"] = std::ssize(items);
+  whole["elements"] = std::move(items);
+  return plan;
+}
+
 exit_code plan_resume(const invocation& call) {
-  const auto plan = call.link().get("/api/v3/cluster/resume-plan");
+  const auto plan = read_resume_plan(call);
   if (!plan)
     return report(call, plan.error());
   print(call, *plan, resume_plan_page(*plan, call.how));
@@ -180,7 +197,7 @@ exit_code plan_resume(const invocation& call) {
 }
 
 exit_code resume_cluster(const invocation& call) {
-  if (call.given.has("dry-run"))
+  if (call.given.has("dry-run") || call.given.has("list-all"))
     return plan_resume(call);
   const auto response = call.link().send_again("POST", "/api/v3/cluster/resume", {}, {});
   if (!response)
@@ -223,7 +240,8 @@ std::vector<command> cluster_subcommands() {
     {
       .name = "resume",
       .summary = "let a restored node or cluster run work again",
-      .flags = {{"dry-run", 0, "", "list what will fire or repeat, and change nothing"}},
+      .flags = {{"dry-run", 0, "", "list what will fire or repeat, and change nothing"},
+                {"list-all", 0, "", "like --dry-run, but list more than the first 200 items"}},
       .run = resume_cluster,
     },
     rotate_ca_subcommand(),

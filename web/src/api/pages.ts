@@ -1,6 +1,6 @@
 import { get } from './client';
 import type { PagedRoute, QueryOf } from './routes';
-import type { Paged } from './types';
+import type { Paged, PageInfo } from './types';
 
 interface Limits {
   requests: number;
@@ -10,6 +10,16 @@ interface Limits {
 }
 
 type PartialPage = Paged<unknown> & { missing_shards?: number[] };
+
+/** Merges all pages of a route whose response is not a plain list. */
+export async function mergeAllPages<T extends { page_info?: PageInfo }>(
+  read: (cursor?: string | null) => Promise<T>,
+  merge: (first: T, next: T) => T,
+) {
+  let all = await read();
+  while (all.page_info?.has_next_page) all = merge(all, await read(all.page_info.end_cursor));
+  return all;
+}
 
 /** Joins consecutive pages. If a limit ends them, the result has a next page. */
 export async function readPages<R extends PagedRoute>(

@@ -77,7 +77,8 @@ json_result data_catalog(const shard_reader& from, const catalog_query& query) {
   return read.finish(page_of(std::move(elements), end.cursor, end.more));
 }
 
-json_result data_catalog_entry(const shard_reader& from, const std::string& focus, time_ms now) {
+json_result data_catalog_entry(const shard_reader& from, const std::string& focus, time_ms now,
+                               const std::optional<std::string>& cursor) {
   reader read{from};
   catalog_entries entries{read, now};
   const auto name = focus.substr(focus.find(':') + 1);
@@ -86,8 +87,11 @@ json_result data_catalog_entry(const shard_reader& from, const std::string& focu
   const auto is_short_name = nodes.size() == 1 && !nodes.front().is_signal();
   for (const auto& node : nodes)
     if (auto entry = is_short_name || node.id() == focus ? entries.json_of(node, true)
-                                                         : std::nullopt)
+                                                         : std::nullopt) {
+      if (cursor)
+        entries.put_page(*entry, node, *cursor);
       return read.finish(std::move(*entry));
+    }
   if (read.failed())
     return read.finish(json::object{});
   return error{ec::not_found, "the catalog has no entry [" + focus + "]"};

@@ -3,6 +3,7 @@
 #include "runtime/engine/views/views.hpp"
 
 #include <cstddef>
+#include <optional>
 #include <string>
 
 /// Signals and datasets with their producers, consumers, freshness and checks (decision 85).
@@ -21,6 +22,8 @@ struct catalog_query {
 json_result data_catalog(const shard_reader& from, const catalog_query& query);
 
 /// @param focus `signal:NAME` or `dataset:NAMESPACE/NAME`
-json_result data_catalog_entry(const shard_reader& from, const std::string& focus, time_ms now);
+/// @param cursor if set, the producers and consumers are a page by workflow
+json_result data_catalog_entry(const shard_reader& from, const std::string& focus, time_ms now,
+                               const std::optional<std::string>& cursor = {});
 
 } // namespace tutti::engine::views::survey

@@ -47,6 +47,18 @@ std::set<std::string> writers_before(data_links& links, const std::string& workf
   return steps;
 }
 
+void add_signal_user(reader& read, const std::string& id, const std::string& signal,
+                     linked_data& found) {
+  for (const auto& used : read.uses(id)) {
+    if (used.kind != use_kind::signal || used.name != signal)
+      continue;
+    const auto announces = used.role == use_role::announces;
+    (announces ? found.producers : found.consumers)[id].insert(used.step_id);
+    if (announces)
+      found.checkers[{.signal = signal}][id].insert(used.step_id);
+  }
+}
+
 } // namespace
 
 std::vector<std::string> data_links::workflows_of(facet kind, const std::string& name,
@@ -70,14 +82,7 @@ void data_links::add_uses(const std::string& signal, linked_data& found) {
     std::ranges::move(workflows_of(facet::producer, signal, found.is_incomplete),
                       std::back_inserter(ids));
   for (const auto& id : ids)
-    for (const auto& used : read.uses(id)) {
-      if (used.kind != use_kind::signal || used.name != signal)
-        continue;
-      const auto announces = used.role == use_role::announces;
-      (announces ? found.producers : found.consumers)[id].insert(used.step_id);
-      if (announces)
-        found.checkers[{.signal = signal}][id].insert(used.step_id);
-    }
+    add_signal_user(read, id, signal, found);
 }
 
 void data_links::add_write(const std::string& workflow_id, const dataset_link& link,
@@ -106,6 +111,30 @@ void data_links::add_links(const model::dataset& dataset, linked_data& found) {
       if (link.writes)
         add_write(id, link, found);
     }
+}
+
+page_end data_links::add_page(const std::string& signal, const model::dataset& dataset,
+                              const std::string& cursor, linked_data& found) {
+  const auto is_signal = dataset.name.empty();
+  merged_scan scan{read};
+  scan.add_workflows(rows::facet_prefix(facet::signal, signal), {}, after_name(cursor));
+  scan.add_workflows(is_signal ? rows::facet_prefix(facet::table, signal)
+                               : rows::facet_prefix(facet::dataset, dataset.name),
+                     {}, after_name(cursor));
+  std::size_t count = 0;
+  return page_by_name(read, scan, [&](const merged_scan::item& row) {
+    const auto id = row.id();
+    if (const auto* entry = read.entry(id); !entry || entry->trial)
+      return page_step::skipped;
+    if (++count > catalog_workflows_max)
+      return page_step::full;
+    if (!signal.empty())
+      add_signal_user(read, id, signal, found);
+    for (const auto& link : read.datasets(id))
+      if (is_signal ? link.writes && link.dataset.table == signal : link.dataset.id() == dataset)
+        (link.writes ? found.producers : found.consumers)[id].insert(link.step_id);
+    return page_step::listed;
+  });
 }
 
 linked_data data_links::of_dataset(const model::dataset& dataset) {

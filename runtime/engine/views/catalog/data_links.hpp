@@ -1,7 +1,7 @@
 #pragma once
 
 #include "runtime/engine/signal/checks.hpp"
-#include "runtime/engine/views/survey/reader.hpp"
+#include "runtime/engine/views/lists/name_pages.hpp"
 
 #include <set>
 
@@ -33,6 +33,9 @@ public:
 
   linked_data of_signal(const std::string& name);
   linked_data of_dataset(const model::dataset& dataset);
+  /// Adds the producers and consumers after the cursor. One of signal and dataset can be empty.
+  page_end add_page(const std::string& signal, const model::dataset& dataset,
+                    const std::string& cursor, linked_data& found);
   std::vector<std::string> workflows_of(facet kind, const std::string& name, bool& is_incomplete);
 
   reader& read;

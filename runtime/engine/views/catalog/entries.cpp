@@ -120,6 +120,29 @@ json::array catalog_entries::workflows_json(const step_sets& workflows, std::siz
   return listed;
 }
 
+void catalog_entries::put_workflows(json::object& out, const linked_data& found,
+                                    std::size_t count) {
+  out["producer_count"] = found.producers.size();
+  out["producers"] = workflows_json(found.producers, count);
+  out["consumer_count"] = found.consumers.size();
+  out["consumers"] = workflows_json(found.consumers, count);
+}
+
+void catalog_entries::put_page(json::object& entry, const lineage_node& node,
+                               const std::string& cursor) {
+  auto whole = links_of(node);
+  linked_data page{.signals = std::move(whole.signals)};
+  const auto table = !whole.table.empty() && read_.from.shows_signal(whole.table) ? whole.table
+                                                                                  : "";
+  const auto end = node.is_signal()
+                     ? links_.add_page(node.name, {}, cursor, page)
+                     : links_.add_page(table, {.name_space = node.name_space, .name = node.name},
+                                       cursor, page);
+  put_workflows(entry, page, catalog_workflows_max);
+  put_failed_dates(entry, page);
+  entry["page_info"] = page_of({}, end.cursor, end.more).at("page_info");
+}
+
 bool catalog_entries::has_dated_partitions(const std::string& signal) {
   event_finder events{read_};
   links_.reads += 2;
@@ -214,10 +237,7 @@ std::optional<json::object> catalog_entries::json_of(const lineage_node& node, b
     return std::nullopt;
   const std::size_t count = is_detailed ? catalog_workflows_max : 3;
   put_time(out, "update_time", found.update_time);
-  out["producer_count"] = found.producers.size();
-  out["producers"] = workflows_json(found.producers, count);
-  out["consumer_count"] = found.consumers.size();
-  out["consumers"] = workflows_json(found.consumers, count);
+  put_workflows(out, found, count);
   if (node.is_signal())
     out["related"] = dataset_names_json(found.datasets, count);
   else

@@ -24,6 +24,9 @@ public:
   /// have only their first elements.
   std::optional<json::object> json_of(const lineage_node& node, bool is_detailed);
 
+  /// Replaces the producers and consumers of the node's entry with those after the cursor.
+  void put_page(json::object& entry, const lineage_node& node, const std::string& cursor);
+
   /// False for a table that nobody has declared or named as a signal.
   bool is_used_as_signal(const std::string& name);
 
@@ -35,6 +38,7 @@ private:
   linked_data links_of(const lineage_node& node);
   const std::optional<json::object>& declaration(const std::string& signal);
   json::array workflows_json(const step_sets& workflows, std::size_t count);
+  void put_workflows(json::object& out, const linked_data& found, std::size_t count);
   bool has_dated_partitions(const std::string& signal);
   bool put_failed_dates(json::object& out, linked_data& found);
   void put_freshness(json::object& out, const linked_data& found);

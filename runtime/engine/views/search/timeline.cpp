@@ -1,6 +1,8 @@
 #include "runtime/engine/views/search/timeline.hpp"
 
 #include "runtime/engine/rows/row_key.hpp"
+#include "runtime/engine/views/lists/key_cursor.hpp"
+#include "runtime/engine/views/lists/name_pages.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/projects/project.hpp"
@@ -15,16 +17,19 @@ class timeline_builder {
 public:
   timeline_builder(reader& read, const query& request) : read_(read), request_(request) {}
 
-  /// False if there are more. Call it first, so that a run that finishes meanwhile is not lost.
-  bool add_running() {
+  /// Advances the position, or clears it at the end. Call it first, so that a run that finishes
+  /// meanwhile is not lost.
+  void add_running(std::string& position) {
     constexpr auto running_max = 2000;
     merged_scan scan{read_};
-    scan.add_workflows("A", request_.filter);
+    scan.add_workflows("A", request_.filter, position);
     for (auto count = 0; count < running_max;) {
       const auto row = scan.next();
       if (!row)
         break;
       auto* to = lane_of(row->id());
+      if (to || count == 0)
+        position = to ? std::string{row->suffix()} + '\0' : after_name(row->id());
       if (!to) {
         scan.skip_id(*row);
         continue;
@@ -37,17 +42,18 @@ public:
         = {.start_time = state && state->launched ? state->start_time : request_.now};
       ++count;
     }
-    return !scan.more();
+    if (!scan.more())
+      position.clear();
   }
 
-  /// Returns the time since which no finished run is missing.
-  time_ms add_finished() {
+  /// The same for finished runs. Returns the time since which no finished run is missing.
+  time_ms add_finished(std::string& position) {
     merged_scan scan{read_, true, static_cast<std::size_t>(5 * timeline_runs_max)};
     auto range = request_;
     range.until = far_future_ms;
     for (shard_no shard = 0; shard < read_.from.shards; ++shard)
       for (const auto status : end_statuses)
-        scan.add_ended(shard, status, range);
+        scan.add_ended(shard, status, range, position);
     auto oldest = request_.now;
     for (std::size_t count = 0; count < request_.first;) {
       const auto row = scan.next();
@@ -55,14 +61,20 @@ public:
       if (!key)
         break;
       oldest = key->end_time;
-      if (auto* to = lane_of(key->run.workflow_id)) {
+      auto* to = lane_of(key->run.workflow_id);
+      if (to || count == 0)
+        position = row->suffix();
+      if (to) {
         const auto start = static_cast<time_ms>(rows::read_number(row->value, 0));
         to->runs[{key->run.instance_id, key->run.run_id}]
           = {.status = key->status, .start_time = start == 0 ? oldest : start, .end_time = oldest};
         ++count;
       }
     }
-    return scan.more() ? oldest + 1 : request_.since;
+    if (scan.more())
+      return oldest + 1;
+    position.clear();
+    return request_.since;
   }
 
   /// False if there are more.
@@ -137,9 +149,17 @@ json_result run_timeline(const shard_reader& from, const query& request) {
   reader read{from};
   timeline_builder timeline{read, request};
   json::object out{{"now", request.now}, {"since", request.since}, {"until", request.until}};
-  out["running_incomplete"] = !timeline.add_running();
-  out["complete_since"] = timeline.add_finished();
-  out["upcoming_incomplete"] = !timeline.add_upcoming();
+  auto cursor = TUTTI_TRY(decode_key_cursor(request.cursor));
+  auto& [running, finished] = cursor;
+  const auto is_first = request.cursor.empty();
+  if (is_first || !running.empty())
+    timeline.add_running(running);
+  out["running_incomplete"] = !running.empty();
+  out["complete_since"] = is_first || !finished.empty() ? timeline.add_finished(finished)
+                                                        : request.since;
+  out["upcoming_incomplete"] = is_first && !timeline.add_upcoming();
+  const auto more = cursor != key_cursor{};
+  out["page_info"] = page_of({}, more ? encode_key_cursor(cursor) : "", more).at("page_info");
   out["projects"] = timeline.projects();
   return read.finish(std::move(out));
 }

@@ -1,6 +1,7 @@
 #include "runtime/engine/views/survey/data_lineage.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/engine/views/lists/name_pages.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/signals/table_names.hpp"
 
@@ -12,6 +13,8 @@
 namespace tutti::engine::views::survey {
 
 namespace {
+
+constexpr std::size_t lineage_workflows_max = 1000;
 
 data_edge feed_edge(const model::dataset& input, const dataset_link& write) {
   return {.from = node_of_dataset(input),
@@ -97,21 +100,30 @@ data_edge data_lineage::step_edge(const std::string& workflow_id, const dataset_
                                        || fed_by(workflow_id).contains(link.dataset.id())};
 }
 
-const std::vector<std::string>& data_lineage::workflows_with(facet kind, const std::string& name) {
-  constexpr std::size_t found_max = 1000;
-  const auto [entry, is_new] = workflows_.try_emplace(rows::facet_prefix(kind, name));
+const std::vector<std::string>& data_lineage::workflows_with(facet kind, const std::string& name,
+                                                             const std::string& after) {
+  const auto prefix = rows::facet_prefix(kind, name);
+  const auto [entry, is_new] = workflows_.try_emplace(prefix + after);
   if (is_new) {
-    merged_scan scan{read_, false, found_max};
+    merged_scan scan{read_, false, lineage_workflows_max};
     // A hidden user of a signal is a restricted node.
     if (kind == facet::signal)
-      scan.add_all(entry->first);
+      scan.add_all(prefix);
     else
-      scan.add_workflows(entry->first);
+      scan.add_workflows(prefix, {}, after_name(after));
     while (const auto row = scan.next())
       entry->second.push_back(row->id());
-    incomplete_ = incomplete_ || scan.more();
+    // Datasets have pages, and one user of a signal is enough.
+    incomplete_ = incomplete_ || (kind == facet::table && scan.more());
   }
   return entry->second;
+}
+
+std::string data_lineage::page_end_of(const lineage_node& node, const std::string& after) {
+  if (node.kind != node_kind::dataset)
+    return {};
+  const auto& ids = workflows_with(facet::dataset, node.name, after);
+  return ids.size() == lineage_workflows_max ? ids.back() : std::string{};
 }
 
 const std::vector<source_view>& data_lineage::sources() {
@@ -133,9 +145,10 @@ const source_view* data_lineage::source(const std::string& signal) {
   return &*found;
 }
 
-std::vector<data_edge> data_lineage::edges_by_dataset_name(const std::string& name) {
+std::vector<data_edge> data_lineage::edges_by_dataset_name(const std::string& name,
+                                                           const std::string& after) {
   std::vector<data_edge> edges;
-  for (const auto& id : workflows_with(facet::dataset, name))
+  for (const auto& id : workflows_with(facet::dataset, name, after))
     for (const auto& link : read_.datasets(id, name))
       if (link.dataset.name == name)
         edges.push_back(step_edge(id, link));
@@ -154,6 +167,7 @@ void data_lineage::add_watched_files(const source_view& source, std::vector<data
   // The rest of the file's name precedes the workflow.
   while (const auto row = scan.next())
     workflow_ids.emplace(row->suffix().data() + row->id().size() + 1);
+  incomplete_ = incomplete_ || scan.more();
   for (const auto& id : workflow_ids)
     for (const auto& link : read_.datasets(id))
       if (link.writes && watches_file(source, link.dataset.id()))
@@ -161,9 +175,10 @@ void data_lineage::add_watched_files(const source_view& source, std::vector<data
 }
 
 /// The signal of a table appears only if a workflow names it.
-void data_lineage::add_dataset_edges(const lineage_node& node, std::vector<data_edge>& edges) {
+void data_lineage::add_dataset_edges(const lineage_node& node, const std::string& after,
+                                     std::vector<data_edge>& edges) {
   const model::dataset dataset{.name_space = node.name_space, .name = node.name};
-  for (const auto& id : workflows_with(facet::dataset, node.name)) {
+  for (const auto& id : workflows_with(facet::dataset, node.name, after)) {
     for (auto [at, end] = fed_by(id).equal_range(dataset); at != end; ++at)
       edges.push_back(feed_edge(dataset, *at->second));
     for (const auto& link : read_.datasets(id, node.name)) {
@@ -189,7 +204,7 @@ void data_lineage::add_table_edges(const std::string& table, std::vector<data_ed
           {.from = node_of_dataset(link.dataset.id()), .to = {.name = table}, .kind = "announces"});
 }
 
-std::vector<data_edge> data_lineage::edges_of(const lineage_node& node) {
+std::vector<data_edge> data_lineage::edges_of(const lineage_node& node, const std::string& after) {
   std::vector<data_edge> edges;
   const auto is_production = model::environment_of(node.name).empty();
   if (node.is_signal() && is_production && model::is_table_signal(node.name))
@@ -204,11 +219,11 @@ std::vector<data_edge> data_lineage::edges_of(const lineage_node& node) {
                          .kind = "announces",
                          .step_id = link.step_id});
   } else if (node.kind == node_kind::dataset) {
-    edges = edges_by_dataset_name(node.name);
+    edges = edges_by_dataset_name(node.name, after);
     std::erase_if(edges, [&](const auto& edge) {
       return dataset_end(edge).name_space != node.name_space;
     });
-    add_dataset_edges(node, edges);
+    add_dataset_edges(node, after, edges);
   } else if (const auto* watcher = source(node.name)) {
     edges.push_back({.from = {.kind = node_kind::source, .name = node.name},
                      .to = {.kind = node_kind::signal, .name = node.name},
@@ -249,10 +264,16 @@ std::vector<lineage_node> data_lineage::find_datasets(const std::string& name) {
   // Both the namespace and the name can contain slashes.
   std::size_t start = 0;
   for (auto attempt = 0; attempt <= namespace_slashes_max; ++attempt) {
-    for (const auto& edge : edges_by_dataset_name(name.substr(start)))
-      if (const auto& dataset = dataset_end(edge);
-          start == 0 || dataset.name_space == name.substr(0, start - 1))
-        found.emplace(dataset.id(), dataset);
+    const auto named = node_of_dataset({.name_space = {}, .name = name.substr(start)});
+    for (std::string after;;) {
+      for (const auto& edge : edges_by_dataset_name(named.name, after))
+        if (const auto& dataset = dataset_end(edge);
+            start == 0 || dataset.name_space == name.substr(0, start - 1))
+          found.emplace(dataset.id(), dataset);
+      after = page_end_of(named, after);
+      if (after.empty() || !found.empty())
+        break;
+    }
     start = name.find('/', start) + 1;
     if (start == 0)
       break;

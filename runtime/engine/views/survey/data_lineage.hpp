@@ -47,7 +47,11 @@ public:
   explicit data_lineage(reader& read) : read_(read) {}
 
   /// The edges in both directions that have a dataset or a source at one end.
-  std::vector<data_edge> edges_of(const lineage_node& node);
+  /// A dataset has those of one page of its workflows, which follows `after`.
+  std::vector<data_edge> edges_of(const lineage_node& node, const std::string& after = {});
+
+  /// The last workflow of that page, if more may follow. Otherwise empty.
+  std::string page_end_of(const lineage_node& node, const std::string& after = {});
 
   /// The datasets that have this name, or this namespace and name joined by a slash.
   std::vector<lineage_node> find_datasets(const std::string& name);
@@ -68,16 +72,18 @@ private:
   /// The writes of a workflow by their inputs.
   const link_index& fed_by(const std::string& workflow_id);
   data_edge step_edge(const std::string& workflow_id, const dataset_link& link);
-  const std::vector<std::string>& workflows_with(facet kind, const std::string& name);
-  void add_dataset_edges(const lineage_node& node, std::vector<data_edge>& edges);
+  const std::vector<std::string>& workflows_with(facet kind, const std::string& name,
+                                                 const std::string& after = {});
+  void add_dataset_edges(const lineage_node& node, const std::string& after,
+                         std::vector<data_edge>& edges);
   void add_table_edges(const std::string& table, std::vector<data_edge>& edges);
-  std::vector<data_edge> edges_by_dataset_name(const std::string& name);
+  std::vector<data_edge> edges_by_dataset_name(const std::string& name, const std::string& after);
   /// Adds the files that steps write to a watched directory.
   void add_watched_files(const source_view& source, std::vector<data_edge>& edges);
 
   reader& read_;
   std::map<std::string, link_index> fed_;
-  std::map<std::string, std::vector<std::string>> workflows_; ///< by the prefix of a facet
+  std::map<std::string, std::vector<std::string>> workflows_; ///< by facet and page
   std::optional<std::vector<source_view>> sources_;
   std::map<std::string, std::optional<source_view>> source_by_signal_;
   bool incomplete_ = false;

@@ -2,8 +2,10 @@
 
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/loop/digest.hpp"
+#include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/state/step_failure.hpp"
 #include "runtime/engine/views/iterations/iteration_rows.hpp"
+#include "runtime/engine/views/lists/key_cursor.hpp"
 #include "runtime/engine/views/survey/cause_key.hpp"
 #include "runtime/engine/views/survey/same_work.hpp"
 
@@ -32,6 +34,50 @@ bool is_open_failure(reader& read, const known_run& run) {
          || !read.take(find_repair(read.from, run)).value_or(std::nullopt);
 }
 
+/// The open failure that is the last result of an active workflow.
+std::optional<known_run> last_open_failure(reader& read, const query& request,
+                                           const std::string& id) {
+  const auto state = read.is_watched(id, request.filter) ? read.workflow(id) : std::nullopt;
+  if (!state || state->active_version == 0)
+    return std::nullopt;
+  const auto run = read.run({id, state->last_ended_instance, state->last_ended_run});
+  return run && is_open_failure(read, *run) ? run : std::nullopt;
+}
+
+std::optional<known_run> recent_open_failure(reader& read, const query& request,
+                                             const merged_scan::item& row) {
+  const auto run = read.is_watched(row.id_after_time(), request.filter) ? read.run_at(row.key)
+                                                                        : std::nullopt;
+  return run && is_open_failure(read, *run) ? run : std::nullopt;
+}
+
+void add_recent_failures(merged_scan& scan, shard_no shards, const query& request,
+                         const std::string& below = {}) {
+  for (const auto status : {model::run_status::failed, model::run_status::timed_out})
+    for (shard_no shard = 0; shard < shards; ++shard)
+      scan.add_ended(shard, status, request, below);
+}
+
+void add_last_failures(merged_scan& scan, const query& request, const std::string& low = {}) {
+  for (const auto status : {model::run_status::failed, model::run_status::timed_out})
+    scan.add_workflows(rows::facet_prefix(facet::last_status, to_string(status)), request.filter,
+                       low);
+}
+
+/// Whether the list has the parent too, on any page.
+bool has_listed_parent(reader& read, const query& request, const run_summary& child) {
+  const auto& id = child.parent_workflow_id;
+  if (id.empty() || !read.is_watched(id, request.filter))
+    return false;
+  const auto runs = read.last_runs(id, 1, child.parent_instance_id + 1);
+  if (runs.empty() || runs.front().name.instance_id != child.parent_instance_id)
+    return false;
+  if (runs.front().summary.end_time >= request.since)
+    return is_open_failure(read, runs.front());
+  const auto last = last_open_failure(read, request, id);
+  return last && last->name.instance_id == child.parent_instance_id;
+}
+
 /// Whether Tutti's own message for the failure names something that workflows can share.
 bool has_shared_cause(const step_state& attempt) {
   using namespace failure_reason;
@@ -58,14 +104,29 @@ struct failure_group {
 
 class failure_grouping {
 public:
-  failure_grouping(reader& read, const std::vector<known_run>& runs) : read_(read) {
-    for (const auto& run : runs)
-      failed_instances_.emplace(run.name.workflow_id, run.name.instance_id);
-    for (const auto& run : runs)
-      if (examined < failures_examined_max && steps_read_ < failure_steps_read_max)
-        add(run);
-    std::stable_sort(groups.begin(), groups.end(),
-                     [](const auto& a, const auto& b) { return a.runs.size() > b.runs.size(); });
+  failure_grouping(reader& read, const query& request) : read_(read), request_(request) {}
+
+  bool is_full() const {
+    return examined >= failures_examined_max || steps_read_ >= failure_steps_read_max;
+  }
+
+  void add(const known_run& run) {
+    ++examined;
+    const auto& summary = run.summary;
+    auto element = brief_json(run);
+    if (has_listed_parent(read_, request_, summary))
+      element["restarts_with_parent"] = true;
+    const auto cause = cause_of(run, element);
+    const auto hash = cause_key(cause.scope, cause.line);
+    auto group = std::find_if(groups.begin(), groups.end(),
+                              [&](const failure_group& known) { return known.hash == hash; });
+    if (group == groups.end())
+      group = groups.insert(group, {.hash = hash, .first_time = summary.end_time});
+    count_message(*group, cause.line.empty() ? "The run failed" : cause.line);
+    group->first_time = std::min(group->first_time, summary.end_time);
+    group->last_time = std::max(group->last_time, summary.end_time);
+    group->workflows.insert(run.name.workflow_id);
+    group->runs.push_back(std::move(element));
   }
 
   std::vector<failure_group> groups;
@@ -98,24 +159,6 @@ private:
     return {.line = std::move(line), .scope = workflow_id + "/" + id.step_id};
   }
 
-  void add(const known_run& run) {
-    ++examined;
-    const auto& summary = run.summary;
-    auto element = brief_json(run);
-    if (failed_instances_.contains({summary.parent_workflow_id, summary.parent_instance_id}))
-      element["restarts_with_parent"] = true;
-    const auto cause = cause_of(run, element);
-    const auto hash = cause_key(cause.scope, cause.line);
-    auto group = std::find_if(groups.begin(), groups.end(),
-                              [&](const failure_group& known) { return known.hash == hash; });
-    if (group == groups.end())
-      group = groups.insert(group, {.hash = hash, .last_time = summary.end_time});
-    count_message(*group, cause.line.empty() ? "The run failed" : cause.line);
-    group->first_time = summary.end_time;
-    group->workflows.insert(run.name.workflow_id);
-    group->runs.push_back(std::move(element));
-  }
-
   static void count_message(failure_group& group, const std::string& message) {
     auto& known = group.messages;
     auto found = std::ranges::find(known, message, [](const auto& one) { return one.first; });
@@ -125,7 +168,7 @@ private:
   }
 
   reader& read_;
-  std::set<std::pair<std::string, std::int64_t>> failed_instances_;
+  const query& request_;
   std::size_t steps_read_ = 0;
 };
 
@@ -137,46 +180,10 @@ json::array cause_messages_json(const failure_group& group) {
   return listed;
 }
 
-} // namespace
-
-open_failures find_open_failures(reader& read, const query& request) {
-  open_failures found;
-  std::set<std::string> workflows;
-  const auto add = [&](std::optional<known_run> run) {
-    if (!run || !read.is_watched(run->name.workflow_id, request.filter)
-        || !is_open_failure(read, *run))
-      return;
-    workflows.insert(run->name.workflow_id);
-    found.runs.push_back(std::move(*run));
-  };
-  merged_scan recent{read, true};
-  merged_scan last_results{read};
-  for (const auto status : {model::run_status::failed, model::run_status::timed_out}) {
-    for (shard_no shard = 0; shard < read.from.shards; ++shard)
-      recent.add_ended(shard, status, request);
-    last_results.add_workflows(rows::facet_prefix(facet::last_status, to_string(status)),
-                               request.filter);
-  }
-  while (const auto entry = recent.next())
-    add(read.run_at(entry->key));
-  while (const auto entry = last_results.next()) {
-    const auto id = entry->id();
-    if (workflows.contains(id) || !read.is_watched(id, request.filter))
-      continue;
-    if (const auto state = read.workflow(id); state && state->active_version != 0)
-      add(read.run({id, state->last_ended_instance, state->last_ended_run}));
-  }
-  found.incomplete = recent.more() || last_results.more();
-  std::stable_sort(found.runs.begin(), found.runs.end(), [](const auto& a, const auto& b) {
-    return a.summary.end_time > b.summary.end_time;
-  });
-  return found;
-}
-
-json_result failure_causes(const shard_reader& from, const query& request) {
-  reader read{from};
-  const auto found = find_open_failures(read, request);
-  failure_grouping grouping{read, found.runs};
+json::object failure_causes_json(failure_grouping& grouping, const query& request,
+                                 std::size_t count, bool is_incomplete) {
+  std::ranges::stable_sort(grouping.groups, std::greater{},
+                           [](const auto& group) { return group.runs.size(); });
   json::array causes;
   for (auto& group : grouping.groups)
     if (causes.size() < request.first)
@@ -189,14 +196,110 @@ json_result failure_causes(const shard_reader& from, const query& request) {
                                     {"first_time", group.first_time},
                                     {"last_time", group.last_time},
                                     {"runs", std::move(group.runs)}});
-  const auto unexamined = found.runs.size() - grouping.examined;
-  const auto incomplete = found.incomplete || unexamined > 0
-                          || causes.size() < grouping.groups.size();
-  return read.finish(json::object{{"now", request.now},
-                                  {"incomplete", incomplete},
-                                  {"count", found.runs.size()},
-                                  {"unexamined", unexamined},
-                                  {"causes", std::move(causes)}});
+  return {{"now", request.now},
+          {"incomplete",
+           is_incomplete || count > grouping.examined || grouping.groups.size() > request.first},
+          {"count", count},
+          {"unexamined", count - grouping.examined},
+          {"causes", std::move(causes)}};
+}
+
+/// Groups the failures after `position`, and advances it. Returns whether its index has more.
+/// A position is `Y` for the recent failures or `W` for the older ones, and the suffix of a key.
+bool group_next_failures(reader& read, const query& request, failure_grouping& grouping,
+                         std::string& position) {
+  const auto is_recent = position.front() == 'Y';
+  merged_scan scan{read, is_recent};
+  if (is_recent)
+    add_recent_failures(scan, read.from.shards, request, position.substr(1));
+  else
+    add_last_failures(scan, request, position.substr(1) + '\0');
+  auto has_listed = false;
+  while (!grouping.is_full() && grouping.groups.size() < request.first) {
+    const auto row = scan.next();
+    if (!row)
+      break;
+    const auto run = is_recent ? recent_open_failure(read, request, *row)
+                               : last_open_failure(read, request, row->id());
+    const auto is_listed = run && (is_recent || run->summary.end_time < request.since);
+    if (is_listed)
+      grouping.add(*run);
+    // As in `page_by_name`, the cursor has a hidden name only if it cannot advance otherwise.
+    if (is_listed || !has_listed || !read.from.visible)
+      position.erase(1).append(row->suffix());
+    has_listed = has_listed || is_listed;
+  }
+  return scan.more();
+}
+
+} // namespace
+
+open_failures find_open_failures(reader& read, const query& request) {
+  open_failures found;
+  std::set<std::string> workflows;
+  const auto add = [&](std::optional<known_run> run) {
+    if (!run)
+      return;
+    workflows.insert(run->name.workflow_id);
+    found.runs.push_back(std::move(*run));
+  };
+  // The index is by project. Passing the failures of its other workflows costs no further reads.
+  merged_scan recent{read, true, 10 * visits_max};
+  add_recent_failures(recent, read.from.shards, request);
+  for (std::size_t visits = 0; visits < visits_max;) {
+    const auto row = recent.next();
+    if (!row)
+      break;
+    const auto id = row->id_after_time();
+    if (!read.scope(shard_of(workflow_entity(id), read.from.shards), request.filter)
+           .contains(id + '\0'))
+      continue;
+    ++visits;
+    add(recent_open_failure(read, request, *row));
+  }
+  merged_scan last_results{read};
+  add_last_failures(last_results, request);
+  while (const auto row = last_results.next())
+    if (!workflows.contains(row->id()))
+      add(last_open_failure(read, request, row->id()));
+  found.incomplete = recent.more() || last_results.more();
+  std::stable_sort(found.runs.begin(), found.runs.end(), [](const auto& a, const auto& b) {
+    return a.summary.end_time > b.summary.end_time;
+  });
+  return found;
+}
+
+json_result failure_causes(const shard_reader& from, const query& request) {
+  reader read{from};
+  const auto found = find_open_failures(read, request);
+  failure_grouping grouping{read, request};
+  for (const auto& run : found.runs)
+    if (!grouping.is_full())
+      grouping.add(run);
+  return read.finish(failure_causes_json(grouping, request, found.runs.size(), found.incomplete));
+}
+
+json_result failure_causes_page(const shard_reader& from, query request) {
+  auto cursor = TUTTI_TRY(decode_key_cursor(request.cursor));
+  // The cursor keeps `since`, because a relative time would move runs between the two indexes.
+  if (request.cursor.empty())
+    cursor = {rows::key_builder{'Y'}.number(request.since).key.substr(1), "Y"};
+  auto& [since, position] = cursor;
+  if (since.size() != sizeof(time_ms) || position.find_first_of("YW") != 0)
+    return bad_key_cursor(request.cursor);
+  request.since = static_cast<time_ms>(rows::read_number(since, 0));
+  if (request.since < 0)
+    return bad_key_cursor(request.cursor);
+  reader read{from};
+  failure_grouping grouping{read, request};
+  auto more = group_next_failures(read, request, grouping, position);
+  if (!more && position.front() == 'Y') {
+    position = "W";
+    more = group_next_failures(read, request, grouping, position);
+  }
+  auto out = failure_causes_json(grouping, request, grouping.examined, false);
+  out["page_info"] = page_of({}, more ? encode_key_cursor(cursor) : "", more).at("page_info");
+  return read.finish(std::move(out));
 }
 
 } // namespace tutti::engine::views::survey

@@ -15,4 +15,7 @@ struct open_failures {
 /// `request.since` or later, and else the last result of each active workflow.
 open_failures find_open_failures(reader& read, const query& request);
 
+/// `failure_causes` of the failures after the cursor. A cause has the same ID on all pages.
+json_result failure_causes_page(const shard_reader& from, query request);
+
 } // namespace tutti::engine::views::survey

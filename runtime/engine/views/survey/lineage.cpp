@@ -291,7 +291,10 @@ private:
     const auto skips_feeds = reached(node) == reached_by::feed;
     if (skips_feeds && depth < 0)
       return;
-    for (const auto& edge : data_->edges_of(node)) {
+    const auto after = is_at_page_start() ? page_.after : std::string{};
+    if (const auto last = data_->page_end_of(node, after); !last.empty())
+      truncate(last);
+    for (const auto& edge : data_->edges_of(node, after)) {
       const auto& next = depth > 0 ? edge.to : edge.from;
       const auto next_depth = edge.kind == "feeds" ? depth + (depth > 0 ? 1 : -1) : depth;
       if ((depth > 0 ? edge.from : edge.to).id() != node.id() || !is_visible(next)
@@ -312,6 +315,7 @@ private:
       if (!write.has_feeds
           || !data_edge_ids_.contains({workflow.id(), write.to.id(), write.step_id}))
         continue;
+      incomplete_ = incomplete_ || !data_->page_end_of(write.to).empty();
       for (const auto& edge : data_->edges_of(write.to)) {
         if (edge.kind != "feeds" || edge.to.id() != write.to.id() || edge.step_id != write.step_id)
           continue;

@@ -7,13 +7,13 @@
 #include "runtime/engine/state/approval.hpp"
 #include "runtime/engine/state/downtime.hpp"
 #include "runtime/engine/state/pause.hpp"
+#include "runtime/engine/views/lists/key_cursor.hpp"
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/views/survey/reader.hpp"
 
 #include <boost/json.hpp>
 
 #include <fmt/core.h>
-
-#include <set>
 
 namespace tutti::engine::views {
 
@@ -32,16 +32,22 @@ std::string remaining_time_text(time_ms ms) {
 
 class resume_planner {
 public:
-  resume_planner(const shard_reader& rows, time_ms now, std::size_t first)
+  resume_planner(const shard_reader& rows, time_ms now, std::size_t first, survey::key_cursor start)
     : rows_(rows),
       now_(now),
-      first_(first) {}
+      first_(first),
+      start_(std::move(start)) {}
+
+  /// A section is one table of one shard. Returns whether the page reads it.
+  bool enter_section(int table, shard_no shard) {
+    section_ = fmt::format("{}{:05}", table, shard);
+    return section_ >= start_[0] && !is_done();
+  }
 
   status add_approvals(const row_reader& shard, const extend_timeouts& downtime) {
     auto end = open_approvals_prefix();
     ++end.back();
     return scan<open_approval>(shard, open_approvals_prefix(), end, [&](const open_approval& row) {
-      listed_steps_.insert(to_string(row.step));
       std::string message = "waits for approval again; an answer after the backup is forgotten";
       const auto expires = row.expire_time == 0
                              ? 0
@@ -59,7 +65,6 @@ public:
     return scan<entity_id>(shard, first, end, [&](const entity_id& step) {
       if (step.kind != entity_kind::step)
         return;
-      listed_steps_.insert(to_string(step));
       add("interrupted", step,
           "was in progress, and may have finished since; it runs again unless its job is found");
     });
@@ -76,28 +81,49 @@ public:
   }
 
   boost::json::value finish(time_ms downtime_ms, bool is_paused) {
-    return boost::json::object{{"paused", is_paused},
-                               {"downtime_ms", downtime_ms},
-                               {"count", count_},
-                               {"incomplete", is_incomplete_},
-                               {"elements", std::move(elements_)}};
+    return boost::json::object{
+      {"paused", is_paused},
+      {"downtime_ms", downtime_ms},
+      {"count", count_},
+      {"incomplete", is_incomplete_ || is_done()},
+      {"page_info", survey::page_of({}, end_cursor_, !end_cursor_.empty()).at("page_info")},
+      {"elements", std::move(elements_)}};
   }
 
 private:
+  bool is_done() const { return !start_[0].empty() && !end_cursor_.empty(); }
+
+  void end_page_at(const std::string& key) {
+    if (end_cursor_.empty())
+      end_cursor_ = survey::encode_key_cursor({section_, key});
+  }
+
+  bool has_own_item(const entity_id& step) {
+    return read<open_approval>(step, open_approval_key(step)).step == step
+           || read<entity_id>(step, rows::external(step)) == step;
+  }
+
   /// Visits the rows after the scan, because a visitor reads others.
   template <class Row, class Visitor>
   status scan(const row_reader& shard, const std::string& first, const std::string& end,
               Visitor visit) {
-    std::vector<Row> found;
-    auto ok = scan_rows<Row>(shard, first, end, [&](std::string_view /*key*/, Row row) {
-      found.push_back(std::move(row));
+    std::vector<std::pair<std::string, Row>> found;
+    const auto low = section_ == start_[0] ? std::clamp(start_[1], first, end) : first;
+    auto ok = scan_rows<Row>(shard, low, end, [&](std::string_view key, Row row) {
+      found.emplace_back(key, std::move(row));
       return found.size() < resume_plan_rows_max;
     });
     TUTTI_TRY(ok);
-    is_incomplete_ = is_incomplete_ || found.size() == resume_plan_rows_max;
-    for (const auto& row : found)
-      if (reads_)
+    for (const auto& [key, row] : found) {
+      if (elements_.size() == first_)
+        end_page_at(key);
+      if (reads_ && !is_done())
         visit(row);
+    }
+    if (found.size() == resume_plan_rows_max) {
+      is_incomplete_ = true;
+      end_page_at(found.back().first + '\0');
+    }
     return reads_;
   }
 
@@ -112,7 +138,7 @@ private:
   time_ms extension_of(const entity_id& owner, std::int64_t attempt,
                        const extend_timeouts& downtime) {
     // The item is only counted.
-    if (count_ >= first_)
+    if (!end_cursor_.empty())
       return 0;
     if (owner.kind == entity_kind::step)
       return downtime.remainder_ms(
@@ -140,14 +166,15 @@ private:
     else if (is_step && timer.kind == timer_kind::retry)
       add("retry", owner, "starts its next attempt " + remaining_time_text(timer.due - now_),
           timer.due);
-    else if (is_step && timer.kind == timer_kind::sleep && !listed_steps_.contains(to_string(owner))
+    else if (is_step && timer.kind == timer_kind::sleep && !has_own_item(owner)
              && !read<step_state>(owner, rows::step(owner, timer.generation)).awaits_past)
       add("timer", owner, "ends its wait immediately", timer.due);
   }
 
   void add(std::string_view kind, const entity_id& subject, const std::string& message,
            time_ms time = 0) {
-    if (++count_ > first_)
+    ++count_;
+    if (!end_cursor_.empty())
       return;
     const auto root = outermost_of(subject);
     boost::json::object item{{"kind", kind}, {"workflow_id", root.workflow_id}};
@@ -178,16 +205,19 @@ private:
   const shard_reader& rows_;
   time_ms now_;
   std::size_t first_;
+  survey::key_cursor start_; ///< a section and a key
   std::size_t count_ = 0;
   bool is_incomplete_ = false;
-  std::set<std::string> listed_steps_;
+  std::string section_;
+  std::string end_cursor_; ///< at the first row that the page leaves out
   status reads_ = unit{};
   boost::json::array elements_;
 };
 
 } // namespace
 
-json_result resume_plan(const shard_reader& from, time_ms now, std::size_t first) {
+json_result resume_plan(const shard_reader& from, time_ms now, std::size_t first,
+                        const std::string& cursor) {
   std::vector<std::pair<shard_no, extend_timeouts>> downtimes;
   for (shard_no shard = 0; shard < from.shards; ++shard) {
     const auto pause = TUTTI_TRY(read_pause(from.rows(shard)));
@@ -195,11 +225,18 @@ json_result resume_plan(const shard_reader& from, time_ms now, std::size_t first
       downtimes.emplace_back(
         shard, extend_timeouts{pause->down_since == 0 ? now : pause->down_since, now});
   }
-  resume_planner planner{from, now, first};
+  const auto start = TUTTI_TRY(survey::decode_key_cursor(cursor));
+  if (!cursor.empty() && start[0].find_first_of("123") != 0)
+    return survey::bad_key_cursor(cursor);
+  resume_planner planner{from, now, first, start};
+  auto table = 0;
   for (const auto add : {&resume_planner::add_approvals, &resume_planner::add_interrupted_steps,
-                         &resume_planner::add_due_timers})
+                         &resume_planner::add_due_timers}) {
+    ++table;
     for (const auto& [shard, downtime] : downtimes)
-      TUTTI_TRY((planner.*add)(from.rows(shard), downtime));
+      if (planner.enter_section(table, shard))
+        TUTTI_TRY((planner.*add)(from.rows(shard), downtime));
+  }
   return planner.finish(downtimes.empty() ? 0 : downtimes.front().second.remainder_ms(0),
                         !downtimes.empty());
 }

@@ -2,6 +2,7 @@ import type { CatalogEntry, CatalogWorkflow } from '../../api/types';
 import { plural } from '../../lib/format';
 import { runHref, workflowHref } from '../../lib/links';
 import { hrefWith, useUrlQuery } from '../../lib/url';
+import { Pager } from '../../ui/Pager';
 import { Panel } from '../../ui/Panel';
 import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
@@ -89,6 +90,7 @@ function Links({ label, entries = [] }: { label: string; entries: CatalogEntry['
 /** The health of a signal or a table. A table has the partitions of its signals. */
 export function Overview({ entry }: { entry: CatalogEntry }) {
   const { description, inputs, late, related, source_type } = entry;
+  const none = entry.page_info ? 'None on this page.' : 'No workflow that you can view.';
   const chosen = useUrlQuery().signal ?? late?.signal;
   const signals = (entry.kind === 'signal' ? [entry] : related).map(({ name }) => name);
   const signal = signals.find((name) => name === chosen) ?? signals[0];
@@ -124,15 +126,20 @@ export function Overview({ entry }: { entry: CatalogEntry }) {
         <Workflows
           title="Producers"
           workflows={entry.producers}
-          none={source_type ? `A ${source_type} source.` : 'No workflow that you can view.'}
+          none={source_type ? `A ${source_type} source.` : none}
         />
         <Checks entry={entry} />
-        <Workflows
-          title="Consumers"
-          workflows={entry.consumers}
-          none="No workflow that you can view."
-        />
+        <Workflows title="Consumers" workflows={entry.consumers} none={none} />
       </div>
+      {entry.page_info ? (
+        <Pager page={{ elements: [], page_info: entry.page_info }} />
+      ) : (
+        entry.incomplete && (
+          <a className="more" href={hrefWith({ all: 1 })}>
+            List all producers and consumers
+          </a>
+        )
+      )}
     </>
   );
 }

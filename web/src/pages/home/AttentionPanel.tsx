@@ -1,9 +1,12 @@
-import type { UseQueryResult } from '@tanstack/react-query';
+import { useQuery, type UseQueryResult } from '@tanstack/react-query';
 import { Fragment, type ReactNode } from 'react';
-import { useApi } from '../../api/queries';
+import { get } from '../../api/client';
+import { mergeAllPages } from '../../api/pages';
+import { paused, useApi } from '../../api/queries';
 import type { Attention } from '../../api/types';
 import { plural } from '../../lib/format';
 import { runsHref } from '../../lib/links';
+import { useStore } from '../../lib/store';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
 import { Empty, Loaded } from '../../ui/states';
@@ -14,6 +17,7 @@ import { ApprovalRow } from './ApprovalRow';
 import { CauseRow } from './CauseRow';
 import { concernKey } from './concernKey';
 import { ConcernRow } from './ConcernRow';
+import { mergeFailures } from './mergePages';
 
 /** The number of causes, of approvals and of other entries, until the user asks for all. */
 const ROWS_SHOWN = 8;
@@ -29,7 +33,7 @@ export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) 
   const first = all ? 200 : ROWS_SHOWN;
   const failures = elements.filter(({ kind }) => kind === 'failed');
   // Grouping reads the steps of many runs, so it is repeated only when the failures change.
-  const causes = useAtState(
+  const summary = useAtState(
     failures.length > 0 && '/failures',
     [
       counts?.attention,
@@ -37,6 +41,18 @@ export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) 
     ].join(),
     { owner, env, first },
   );
+  const needsPages = !!all && !!summary.data?.incomplete;
+  const pages = useQuery({
+    enabled: needsPages,
+    queryKey: ['/failures', 'pages', { owner, env }],
+    queryFn: ({ signal }) =>
+      mergeAllPages(
+        (cursor) => get('/failures', { owner, env, first, all: true, cursor }, signal),
+        mergeFailures,
+      ),
+    refetchInterval: !useStore(paused) && 60_000,
+  });
+  const causes = needsPages && !pages.isPending ? pages : summary;
   const approvals = useApi('/approvals', {
     query: { owner, env, first },
     everyMs: 30_000,
@@ -45,7 +61,7 @@ export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) 
     ({ kind }) => kind !== 'failed' && !(kind === 'approval' && approvals),
   );
   const rows: Row[] = [
-    ...(causes.data?.causes ?? []).map((cause) => ({
+    ...(causes.data?.causes ?? []).slice(0, first).map((cause) => ({
       key: `cause ${cause.id}`,
       render: (gone: boolean) => <CauseRow cause={cause} failures={failures} gone={gone} />,
     })),
@@ -64,6 +80,7 @@ export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) 
     others.length > first ||
     (counts?.attention ?? 0) > elements.length ||
     causes.data?.incomplete ||
+    (causes.data?.causes.length ?? 0) > first ||
     approvals?.page_info.has_next_page;
   return (
     <div {...(query.isPlaceholderData ? {} : area)}>

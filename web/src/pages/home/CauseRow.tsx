@@ -16,6 +16,8 @@ import { runName } from '../runs/selection';
 import { AttentionRow } from './AttentionRow';
 
 const MESSAGES_SHOWN = 3;
+/** Each costs a request. The server checks all workflows of a bulk action. */
+const WORKFLOWS_CHECKED = 50;
 
 interface Props {
   cause: RunFailureCause;
@@ -29,7 +31,9 @@ export function CauseRow({ cause, failures, gone }: Props) {
   const { runs } = cause;
   const restartable = runs.filter((run) => !run.restarts_with_parent);
   const workflows = [...new Set(runs.map((run) => run.workflow_id))];
-  const denial = useDenial(...workflows.map((id): Permission => ['run', `workflow:${id}`]));
+  const denial = useDenial(
+    ...workflows.slice(0, WORKFLOWS_CHECKED).map((id): Permission => ['run', `workflow:${id}`]),
+  );
   const [newest] = runs;
   if (!newest) return null;
   const only = runs.length === 1 ? newest : undefined;

@@ -1,5 +1,8 @@
 import './timeline.css';
+import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
+import { get } from '../../api/client';
+import { mergeAllPages } from '../../api/pages';
 import { useApi } from '../../api/queries';
 import type { RunTimeline, TimelineProject } from '../../api/types';
 import { plainId } from '../../lib/filters';
@@ -11,6 +14,7 @@ import { hrefWith, keyIn, useUrlQuery } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
 import { ShowMore, useLimit } from '../../ui/ShowMore';
 import { Empty, Loaded } from '../../ui/states';
+import { mergeTimelines } from './mergePages';
 import { TimelineLane, type Scale } from './TimelineLane';
 import { TimelineTotals } from './TimelineTotals';
 
@@ -90,6 +94,7 @@ function ProjectLanes(props: { project: TimelineProject; scale: Scale; startsOpe
 
 function Chart({ timeline }: { timeline: RunTimeline }) {
   const { now, since, until, complete_since, projects } = timeline;
+  const showsAll = useUrlQuery().runs === 'all';
   const [ref, { width }] = useSize();
   const limit = useLimit(LANES_SHOWN);
   const x = (time: number) => ((time - since) / (until - since)) * width;
@@ -133,20 +138,37 @@ function Chart({ timeline }: { timeline: RunTimeline }) {
           {timeline.running_incomplete && 'Some runs in progress are omitted. '}
           {timeline.upcoming_incomplete && 'Some upcoming runs are omitted.'}
         </span>
+        {showsAll ? (
+          <a href={hrefWith({ runs: '' })}>Resume updates</a>
+        ) : (
+          timeline.page_info?.has_next_page && <a href={hrefWith({ runs: 'all' })}>Show all runs</a>
+        )}
       </footer>
     </>
   );
 }
 
 export function TimelinePanel() {
-  const { env, owner } = useUrlQuery();
+  const { env, owner, runs: shown } = useUrlQuery();
   const span = useSpan();
   const [isLive, setLive] = useState(true);
-  const query = useApi('/runs/timeline', {
-    query: { env, owner, since: span, ahead: SPANS[span].ahead },
+  const showsAll = shown === 'all';
+  const filter = { env, owner, since: span, ahead: SPANS[span].ahead };
+  const newest = useApi(!showsAll && '/runs/timeline', {
+    query: filter,
     live: isLive,
     everyMs: 15_000,
   });
+  const pages = useQuery({
+    enabled: showsAll,
+    queryKey: ['/runs/timeline', 'pages', filter],
+    queryFn: ({ signal }) =>
+      mergeAllPages(
+        (cursor) => get('/runs/timeline', { ...filter, cursor }, signal),
+        mergeTimelines,
+      ),
+  });
+  const query = showsAll ? pages : newest;
   const runs = query.data?.projects.flatMap(({ workflows }) =>
     workflows.flatMap((each) => each.runs),
   );

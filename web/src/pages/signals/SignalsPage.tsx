@@ -32,7 +32,7 @@ export default function SignalsPage() {
 
 /** `focus` is the id of a node, or its name. */
 function LineagePage({ focus }: { focus: string }) {
-  const { hops = '2', event } = useUrlQuery();
+  const { hops = '2', event, all, after } = useUrlQuery();
   const query = useApi('/lineage', {
     query: { focus, hops, event, datasets: true, affected: true },
     keep: true,
@@ -40,7 +40,7 @@ function LineagePage({ focus }: { focus: string }) {
   const own = query.data?.nodes.find(({ id }) => id === query.data.focus);
   const id = own?.id ?? focus;
   const catalog = useApi(/^(signal|dataset):/.test(id) && '/catalog/entry', {
-    query: { focus: id },
+    query: { focus: id, ...(all && { all: true, cursor: after }) },
     everyMs: 10_000,
   });
   const entry = isGone(catalog.error) ? undefined : catalog.data;
