@@ -42,7 +42,7 @@ def compare_with_cold(server, call, code, cases):
 def test_the_libraries_of_one_workflow_do_not_change_the_result_of_another(node, call, code):
     lists = [["base", "patcher"], ["base"], ["base", "setter"], ["setter", "base"], ["base", "user"]]
     parents = compare_with_cold(node, call, code, [(libraries, {}, {}) for libraries in lists])
-    assert (len(parents), len(set(parents))) == (5, 3)
+    assert (len(parents), len(set(parents))) == (5, 5)
 
 
 def test_bundles_and_parameters_affect_imports_as_in_a_new_interpreter(node, call, code):
@@ -136,16 +136,6 @@ def test_a_job_does_not_wait_at_exit_for_a_thread_of_its_parent(node, call, code
     assert Run(node, call("echo", python={"preload": ["cleaner"]})).wait().shown()["is_warm"]
 
 
-def test_a_slow_import_gets_a_parent_of_its_own(start_node, call, code):
-    (code / "heavy.py").write_text("import os, time\nPID, end = os.getpid(), time.process_time() + 0.35\n"
-                                   "while time.process_time() < end:\n    pass\n")
-    node = start_node()
-    job = call("evaluate", {"expression": "sys.modules['heavy'].PID == os.getppid()"}, {"preload": ["absent", "heavy"]})
-    assert not Run(node, call("echo", python={"preload": ["absent"]}), job).wait().shown(1)["value"]
-    eventually(lambda: metric(node, "tutti_warm_interpreters") == 2)
-    assert Run(node, job).wait().shown()["value"]
-
-
 def test_idle_parents_stay_within_their_memory(start_node, call, code):
     (code / "large.py").write_text("DATA = b'x' * (60 << 20)")
     node = start_node("--warm-memory", "140MB")
@@ -168,7 +158,7 @@ def test_a_member_reports_the_parents_of_its_executors(start_node, call, tmp_pat
 def test_a_restarted_node_starts_its_parents_before_their_jobs(server, start_node, call, code):
     (code / "loud.py").write_text("import sys\nprint('imported', file=sys.stderr)")
     node = start_node(*server.options)
-    job = call("echo", python={"preload": ["loud"]}, bundle=bundle(node, {"a": ""}), secrets=SECRETS, color="crimson")
+    job = call("echo", python={"preload": ["absent", "loud"]}, bundle=bundle(node, {"a": ""}), secrets=SECRETS, color="crimson")
     assert Run(node, job).wait().log(0, "stderr") == "imported\n"
     node.stop()
     (recipe,) = (node.data / "warm").iterdir()

@@ -10,6 +10,7 @@ add_executable(tutti-step
   external_id.cpp
   job_start.cpp
   mask_file.cpp
+  parent_tree.cpp
   park_file.cpp
   pod_init.cpp
   pod_install.cpp
@@ -34,6 +35,7 @@ add_executable(tutti-step
   ${PROJECT_SOURCE_DIR}/actors/executors/process/outputs.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/process_tree.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/python/parent_order.cpp
+  ${PROJECT_SOURCE_DIR}/actors/executors/process/python/preload_choice.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/run_folder.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/step_files.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/tree_removal.cpp

@@ -35,19 +35,26 @@ namespace {
 /// For exit handlers.
 constexpr int session_exit_timeout_ms = 2000;
 constexpr int parent_kill_rounds_max = 1000;
-constexpr std::size_t job_descriptors_max = 3;
+constexpr std::size_t job_descriptors_max = 4;
 
 /// Only the child reads this: the working directory, the number of `keyctl` if the job needs a
 /// session keyring of its own, the variables, and `=MODULE` for each module to import.
-std::string describe_job(const worker::step_order& order) {
+std::string describe_job(const worker::step_order& order, const worker::module_list& imported) {
   auto text = order.working_dir + '\0' + (order.sandbox ? std::to_string(SYS_keyctl) : "");
   for (const auto& variable : order.env)
     text.append(1, '\0').append(variable);
-  const auto& warm = *order.warm;
-  for (const auto& module : warm.job_modules)
-    if (std::ranges::count(warm.parent_modules, module) == 0)
-      text.append(1, '\0').append("=").append(module);
+  for (const auto& module : worker::missing_modules(order.warm->job_modules, imported))
+    text.append(1, '\0').append("=").append(module);
   return text;
+}
+
+/// Returns the end for the parent.
+result<worker::unique_fd> open_parent_channel(worker::unique_fd& ours) {
+  std::array<int, 2> ends{};
+  if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
+    return worker::io_error("cannot create a socket pair", errno);
+  ours.reset(ends[0]);
+  return worker::unique_fd{ends[1]};
 }
 
 std::string job_packet(const worker::step_order& order) {
@@ -130,11 +137,10 @@ result<running_job> warm_parent::start(const worker::step_order& order,
 }
 
 result<running_job> warm_parent::spawn(worker::step_order parent) {
-  std::array<int, 2> ends{};
-  if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
-    return worker::io_error("cannot create a socket pair", errno);
-  channel_.reset(ends[0]);
-  const worker::unique_fd theirs{ends[1]};
+  current_ = {order_->warm->parent_modules, std::make_shared<parent_tree::parent>()};
+  const auto theirs = TUTTI_TRY(open_parent_channel(current_.process->channel));
+  tree_.add(current_);
+  planned_ = tree_.plan(*order_);
   cgroup_name_ = parent.step_uuid = "warm-" + std::to_string(::getpid()) + "-" + order_->step_uuid;
   if (parent.sandbox)
     limits_ = parent.sandbox->limits;
@@ -155,10 +161,19 @@ result<running_job> warm_parent::spawn(worker::step_order parent) {
 }
 
 result<running_job> warm_parent::reuse() {
+  if (!has_session())
+    planned_ = tree_.plan(*order_);
+  const auto is_ready = select_parent();
   auto job = start_with_pipes([&](int out, int err) -> result<pid_t> {
-    if (order_->sandbox)
+    if (order_->sandbox && is_ready) {
       TUTTI_TRY(attach_job_files(pid_, *order_, *secrets_, {out, err}));
-    TUTTI_TRY(pass_job({out, err}));
+    } else if (order_->sandbox) {
+      // Like the root, a branch imports before the sandbox has the bundle and the secrets.
+      auto without_bundle = *order_;
+      without_bundle.warm->bundle.clear();
+      TUTTI_TRY(attach_job_files(pid_, without_bundle, {}, {out, err}));
+    }
+    TUTTI_TRY(is_ready ? pass_job({out, err}) : request_branch({out, err}));
     return pid_;
   });
   if (job) {
@@ -168,11 +183,52 @@ result<running_job> warm_parent::reuse() {
   return job;
 }
 
+/// Follows the plan as far as its parents exist. False if the selected one has to fork a branch.
+bool warm_parent::select_parent() {
+  for (; !planned_.empty(); planned_.erase(planned_.begin())) {
+    current_ = tree_.use_nearest(planned_.front());
+    if (current_.modules != planned_.front())
+      return false;
+  }
+  return true;
+}
+
+status warm_parent::request_branch(const std::vector<int>& streams) {
+  auto text = order_->working_dir;
+  for (const auto& module : worker::missing_modules(planned_.front(), current_.modules))
+    text.append(1, '\0').append(module);
+  const auto description = TUTTI_TRY(worker::make_memory_file(text));
+  const auto theirs = TUTTI_TRY(open_parent_channel(branch_channel_));
+  std::vector<int> descriptors{description.get(), theirs.get()};
+  descriptors.insert(descriptors.end(), streams.begin(), streams.end());
+  if (!send_with_descriptors(channel(), "branch", descriptors))
+    return worker::io_error("cannot pass the job's libraries to its warm parent", errno);
+  return unit{};
+}
+
+status warm_parent::continue_start(const std::string& reply, std::int64_t bytes) {
+  auto branch
+    = std::make_shared<parent_tree::parent>(parent_tree::parent{std::move(branch_channel_), bytes});
+  if (reply == "ready")
+    current_.process->bytes = bytes;
+  else if (reply == "declined")
+    planned_.clear();
+  else
+    tree_.add({planned_.front(), reply == "forked" ? branch : current_.process});
+  // The selected parent has inherited the streams of this job.
+  if (!select_parent())
+    return request_branch({});
+  if (order_->sandbox)
+    TUTTI_TRY(add_first_job_files(pid_, *order_, *secrets_));
+  return pass_job({});
+}
+
 status warm_parent::pass_job(const std::vector<int>& streams) {
-  const auto description = TUTTI_TRY(worker::make_memory_file(describe_job(*order_)));
+  const auto description
+    = TUTTI_TRY(worker::make_memory_file(describe_job(*order_, current_.modules)));
   std::vector<int> descriptors{description.get()};
   descriptors.insert(descriptors.end(), streams.begin(), streams.end());
-  if (!send_with_descriptors(channel_.get(), job_packet(*order_), descriptors))
+  if (!send_with_descriptors(channel(), job_packet(*order_), descriptors))
     return worker::io_error("cannot pass the job to its warm parent", errno);
   report_.started = true;
   return unit{};
@@ -180,28 +236,31 @@ status warm_parent::pass_job(const std::vector<int>& streams) {
 
 void warm_parent::receive() {
   std::array<char, 128> packet{};
-  while (channel_) {
-    const auto size = ::recv(channel_.get(), packet.data(), packet.size(), MSG_DONTWAIT);
+  while (channel() >= 0) {
+    const auto size = ::recv(channel(), packet.data(), packet.size(), MSG_DONTWAIT);
     if (size < 0 && errno == EAGAIN)
       return;
     if (size > 0)
       take_packet({packet.data(), packet.data() + size});
     else if (size == 0 || (errno != EINTR && errno != ECONNRESET))
-      channel_.reset();
+      current_.process->channel.reset();
   }
+  // The supervisor waits only for the root, which outlives a branch that has died.
+  if (!report_.idle && is_running()
+      && current_.process != tree_.use_nearest(order_->warm->parent_modules).process)
+    ::kill(pid_, SIGKILL);
 }
 
 void warm_parent::take_packet(const std::string& packet) {
   std::istringstream words{packet};
   std::string kind;
   words >> kind;
-  if (kind == "ready" && !report_.started) {
-    // The parent was started with the directories and the streams of this job.
-    auto passed = order_->sandbox ? add_first_job_files(pid_, *order_, *secrets_) : unit{};
-    if (passed)
-      passed = pass_job({});
-    if (!passed)
-      report_.failure = passed.error().message;
+  if (!planned_.empty()
+      && (kind == "ready" || kind == "forked" || kind == "present" || kind == "declined")) {
+    std::int32_t memory_kb = 0;
+    words >> memory_kb;
+    if (const auto sent = continue_start(kind, std::int64_t{memory_kb} * 1024); !sent)
+      report_.failure = sent.error().message;
   }
   if (kind == "sigterm")
     report_.signalled = true;
@@ -210,8 +269,7 @@ void warm_parent::take_packet(const std::string& packet) {
   if (std::int32_t rss_kb = 0; kind == "idle" && words >> report_.cpu_us >> rss_kb) {
     report_.max_rss_bytes = std::int64_t{rss_kb} * 1024;
     report_.idle = true;
-    auto& state = report_.state;
-    words >> state.parent_bytes >> state.session_bytes >> state.import_us >> report_.is_stale;
+    words >> report_.session_bytes >> report_.is_stale;
   }
 }
 
@@ -226,7 +284,7 @@ void warm_parent::finish(running_job& job, bool was_interrupted) {
   init_channel_ = std::move(job.channel);
   memory_alarm_ = std::move(job.memory_alarm);
   earlier_cpu_us_ += report_.cpu_us;
-  session_ = report_.state.session_bytes > 0 ? order_->warm->session : "";
+  session_ = report_.session_bytes > 0 ? order_->warm->session : "";
   if (was_interrupted || !report_.idle || report_.is_stale || !is_running() || has_hit_limit()
       || (order_->sandbox && !detach_job_files(pid_, *order_)))
     stop();
@@ -246,7 +304,7 @@ void warm_parent::end_session() {
   if (std::exchange(session_, {}).empty())
     return;
   std::array<char, 128> packet{};
-  pollfd ready{channel_.get(), POLLIN, 0};
+  pollfd ready{channel(), POLLIN, 0};
   std::istringstream words;
   if (::send(ready.fd, request.data(), request.size(), MSG_DONTWAIT | MSG_NOSIGNAL) > 0
       && ::poll(&ready, 1, session_exit_timeout_ms) > 0
@@ -272,15 +330,17 @@ std::string warm_parent::idle_event() const {
   if (is_running())
     event.insert({{"warm", true},
                   {"age_ms", age_ms()},
-                  {"parent_bytes", report_.state.parent_bytes},
-                  {"session_bytes", report_.state.session_bytes},
-                  {"import_us", report_.state.import_us}});
+                  {"parent_bytes", tree_.bytes()},
+                  {"session_bytes", report_.session_bytes}});
   return boost::json::serialize(event);
 }
 
 void warm_parent::stop() {
   session_.clear();
-  channel_.reset();
+  tree_ = {};
+  current_ = {};
+  planned_.clear();
+  branch_channel_.reset();
   init_channel_.reset();
   memory_alarm_.reset();
   for (int round = 0; pid_ > 0 && round < parent_kill_rounds_max; ++round) {

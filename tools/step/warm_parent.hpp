@@ -1,6 +1,7 @@
 #pragma once
 
 #include "tools/step/job_start.hpp"
+#include "tools/step/parent_tree.hpp"
 
 #include <chrono>
 #include <optional>
@@ -22,14 +23,15 @@ struct warm_report {
   bool idle = false;
   std::int64_t cpu_us = 0;
   std::int64_t max_rss_bytes = 0;
-  worker::warm_state state{};
+  std::int64_t session_bytes = 0;
   /// What the parent has imported is out of date.
   bool is_stale = false;
 };
 
 /// A Python process that has imported the libraries of a step and forks the jobs of this
 /// supervisor. It is started like the main process of a cold job, in a sandbox if the job has one,
-/// and stays between jobs. sdk/python/src/tutti/_launcher/parent.py describes the packets.
+/// and stays between jobs, as do its branches for jobs with further libraries.
+/// sdk/python/src/tutti/_launcher/parent.py describes the packets.
 class warm_parent {
 public:
   warm_parent() = default;
@@ -47,7 +49,7 @@ public:
   result<running_job> start(const worker::step_order& order, const worker::job_secrets& secrets);
 
   /// Readable when `receive` has something to do; -1 without a parent.
-  int channel() const { return channel_.get(); }
+  int channel() const { return current_.process ? current_.process->channel.get() : -1; }
 
   /// Does not wait.
   void receive();
@@ -80,6 +82,9 @@ public:
 private:
   result<running_job> spawn(worker::step_order parent);
   result<running_job> reuse();
+  bool select_parent();
+  status request_branch(const std::vector<int>& streams);
+  status continue_start(const std::string& reply, std::int64_t bytes);
   status pass_job(const std::vector<int>& streams);
   void take_packet(const std::string& packet);
   bool has_hit_limit() const;
@@ -94,7 +99,12 @@ private:
   std::string session_;
   std::chrono::steady_clock::time_point created_at_;
   pid_t pid_ = -1;
-  worker::unique_fd channel_;
+  parent_tree tree_;
+  /// The parent that has the job or the session, or that forks the next branch.
+  parent_tree::entry current_;
+  /// The rest of `parent_tree::plan`, and the channel for its first parent.
+  std::vector<worker::module_list> planned_;
+  worker::unique_fd branch_channel_;
   /// While a job runs, its `running_job` has these two.
   worker::unique_fd init_channel_;
   worker::unique_fd memory_alarm_;

@@ -27,40 +27,41 @@ int number_of(const std::optional<idle_parent>& parent) {
 
 TEST_CASE("a warm parent has only modules of its job, and libraries in the job's order") {
   std::mt19937 random{1}; // NOLINT(cert-msc32-c,cert-msc51-cpp): repeatable
-  std::vector<module_list> existing;
-  while (existing.size() < 300) {
-    module_list job{"pandas", "numpy", "gevent", "os", "xml.dom"};
+  for (int round = 0; round < 300; ++round) {
+    module_list job{"pandas", "pandas.io", "numpy", "gevent", "yaml", "six", "os", "xml.dom"};
     std::ranges::shuffle(job, random);
-    job.resize(random() % 6);
-    const auto parent = choose_parent_modules(job, {}, existing);
-    for (const auto& module : parent)
-      REQUIRE(std::ranges::count(job, module) == 1);
-    auto first = libraries_in(job);
-    REQUIRE(first.empty() == libraries_in(parent).empty());
-    first.resize(libraries_in(parent).size());
-    REQUIRE(first == libraries_in(parent));
-    existing.push_back(random() % 4 == 0 ? larger_parent_modules(job, parent, existing) : parent);
+    job.resize(random() % 9);
+    auto parent = root_modules(job, {});
+    for (const auto& branch : branches_for(job, parent)) {
+      REQUIRE(branch.size() > parent.size());
+      REQUIRE(std::equal(parent.begin(), parent.end(), branch.begin()));
+      parent = branch;
+    }
+    REQUIRE(parent == libraries_in(job));
   }
 }
 
-TEST_CASE("jobs share the libraries that they import first") {
-  const module_list job{"csv", "pandas", "yaml"};
-  const module_list pandas{"pandas"};
-  CHECK(choose_parent_modules(job, {}, {{"pandas", "duckdb"}, {"yaml"}}) == pandas);
-  CHECK(choose_parent_modules(job, {}, {pandas, job, libraries_in(job)}) == job);
-  CHECK(choose_parent_modules(job, {pandas}, {pandas, job}) == pandas);
-  CHECK(larger_parent_modules(job, pandas, {pandas}) == libraries_in(job));
-  CHECK(larger_parent_modules({"pandas", "yaml", "six"}, pandas, {job}) == libraries_in(job));
-  CHECK(larger_parent_modules(job, libraries_in(job), {}) == job);
+TEST_CASE("jobs share the libraries that they import first, unless their memory is limited") {
+  const module_list job{"csv", "a", "b", "b.x", "c", "d", "e"};
+  CHECK(root_modules(job, {}) == module_list{"a"});
+  CHECK(branches_for(job, {"a"})
+        == std::vector<module_list>{{"a", "b", "b.x"}, {"a", "b", "b.x", "c"}, libraries_in(job)});
+  CHECK(branches_for(job, job).empty());
+  sandbox_plan sandbox;
+  sandbox.limits.push_back({.controller = "cpu"});
+  CHECK(root_modules(job, sandbox) == module_list{"a"});
+  sandbox.limits.push_back({.controller = "memory"});
+  CHECK(root_modules(job, sandbox) == libraries_in(job));
 }
 
-TEST_CASE("slow or frequent imports get a parent, and rare fast ones do not") {
-  import_costs costs;
-  CHECK(costs.add("slow", 300'000, 0));
-  for (std::int64_t i = 0; i < 12; ++i) {
-    CHECK_FALSE(costs.add("hourly", 100'000, i * 3'600'000));
-    CHECK(costs.add("frequent", 100'000, i * 1000) == (i == 10));
-  }
+TEST_CASE("a recipe has the libraries of its most recent jobs") {
+  module_list joined;
+  for (std::size_t number = 0; number <= warm_branches_max; ++number)
+    joined = with_module_list(with_module_list(joined, {"a", std::to_string(number)}), {"a", "b"});
+  const auto lists = split_module_lists(joined);
+  REQUIRE(lists.size() == warm_branches_max);
+  CHECK(lists.front() == module_list{"a", "2"});
+  CHECK(lists.back() == module_list{"a", "b"});
 }
 
 TEST_CASE("a lack of memory removes spare parents first, and those with a session last") {

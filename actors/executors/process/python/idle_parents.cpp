@@ -40,14 +40,6 @@ bool idle_parents::has(const std::string& key) const {
   return std::ranges::any_of(parents_, [&](const auto& one) { return one.claim.key == key; });
 }
 
-std::vector<module_list> idle_parents::modules_of(const std::string& family) const {
-  std::vector<module_list> lists;
-  for (const auto& one : parents_)
-    if (one.claim.session.empty() && one.claim.key.starts_with(family))
-      lists.push_back(one.claim.parent_modules);
-  return lists;
-}
-
 std::optional<idle_parent> idle_parents::take(const warm_claim& claim) {
   const auto fits = [&](const idle_parent& one) { return one.claim.key == claim.key; };
   for (const auto& session : {claim.session, std::string{}})

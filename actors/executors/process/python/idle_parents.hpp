@@ -15,7 +15,6 @@ struct warm_claim {
   /// Empty for a job that starts cold.
   std::string key{};
   module_list parent_modules{};
-  module_list job_modules{};
   std::string session{};
   std::string run{};
   bool is_last_of_run = false;
@@ -44,9 +43,6 @@ public:
   const idle_parent* find_session(const std::string& session) const;
 
   bool has(const std::string& key) const;
-
-  /// Of the parents without a session whose keys start with `family`.
-  std::vector<module_list> modules_of(const std::string& family) const;
 
   /// Prefers the claim's session. Takes the parent of another one only for lack of capacity.
   std::optional<idle_parent> take(const warm_claim& claim);

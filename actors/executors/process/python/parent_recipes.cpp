@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 namespace tutti::worker {
 
@@ -17,6 +18,16 @@ constexpr std::size_t single_run_families_max = 4;
 constexpr std::int64_t recipe_save_interval_ms = 60'000;
 
 } // namespace
+
+void remember_branches(parent_recipe& recipe, const module_list& job) {
+  auto& warm = *recipe.order.warm;
+  const auto branches = branches_for(job, warm.parent_modules);
+  if (branches.empty())
+    return;
+  if (std::ranges::count(split_module_lists(warm.job_modules), branches.back()) == 0)
+    recipe.has_new_branch = true;
+  warm.job_modules = with_module_list(warm.job_modules, branches.back());
+}
 
 std::string recipe_key(const std::string& family, const module_list& modules) {
   std::string names;
@@ -84,7 +95,8 @@ parent_recipe& parent_recipes::add(const std::string& key, parent_recipe recipe)
 
 /// The file is the order, with a checksum as its UUID and the last use as its time.
 void parent_recipes::save(const std::string& key, parent_recipe& recipe, std::int64_t now) const {
-  if (recipe.saved_ms && recipe.used_ms - *recipe.saved_ms < recipe_save_interval_ms)
+  if (!std::exchange(recipe.has_new_branch, false) && recipe.saved_ms
+      && recipe.used_ms - *recipe.saved_ms < recipe_save_interval_ms)
     return;
   recipe.saved_ms = recipe.used_ms;
   auto order = recipe.order;
@@ -103,15 +115,6 @@ void parent_recipes::remove_unused_since(std::int64_t time) {
   for (auto next = recipes_.begin(); next != recipes_.end();)
     if (const auto entry = next++; entry->second.used_ms <= time)
       remove(std::string{entry->first});
-}
-
-std::vector<module_list> parent_recipes::modules_of(const std::string& family) const {
-  std::vector<module_list> lists;
-  for (auto entry = recipes_.lower_bound(family);
-       entry != recipes_.end() && entry->second.family == family; ++entry)
-    if (!entry->second.is_planned)
-      lists.push_back(entry->second.order.warm->parent_modules);
-  return lists;
 }
 
 bool parent_recipes::has_changing_families(const std::string& run,

@@ -21,43 +21,13 @@ constexpr std::string_view inert_standard_modules
     "tempfile textwrap threading time timeit tokenize tomllib traceback types typing unicodedata "
     "unittest urllib uuid warnings wave weakref xml xmlrpc zipfile zlib zoneinfo ";
 
+std::string top_level_package(const std::string& module) {
+  return module.substr(0, module.find('.'));
+}
+
 bool is_library_module(const std::string& module) {
-  return inert_standard_modules.find(" " + module.substr(0, module.find('.')) + " ")
+  return inert_standard_modules.find(" " + top_level_package(module) + " ")
          == std::string_view::npos;
-}
-
-std::pair<std::size_t, std::size_t> size_of_parent(const module_list& parent) {
-  return {libraries_in(parent).size(), parent.size()};
-}
-
-const module_list* largest_fitting_parent(const module_list& job,
-                                          const std::vector<module_list>& parents) {
-  const auto libraries = libraries_in(job);
-  const auto is_imported = [&](const auto& module) { return std::ranges::count(job, module) != 0; };
-  const module_list* best = nullptr;
-  for (const auto& parent : parents) {
-    if (!std::ranges::all_of(parent, is_imported))
-      continue;
-    const auto own = libraries_in(parent);
-    if (own.empty() == libraries.empty() && std::ranges::mismatch(own, libraries).in1 == own.end()
-        && (best == nullptr || size_of_parent(parent) > size_of_parent(*best)))
-      best = &parent;
-  }
-  return best;
-}
-
-/// The longest common prefix with a parent if it has more than `count` libraries, or else all.
-module_list shared_libraries(module_list libraries, const std::vector<module_list>& parents,
-                             std::size_t count) {
-  std::size_t longest = 0;
-  for (const auto& parent : parents) {
-    const auto own = libraries_in(parent);
-    const auto end = std::ranges::mismatch(own, libraries).in1;
-    longest = std::max(longest, static_cast<std::size_t>(end - own.begin()));
-  }
-  if (longest > count)
-    libraries.resize(longest);
-  return libraries;
 }
 
 } // namespace
@@ -68,35 +38,63 @@ module_list libraries_in(const module_list& modules) {
   return libraries;
 }
 
-module_list choose_parent_modules(const module_list& job, const std::vector<module_list>& idle,
-                                  const std::vector<module_list>& known) {
-  for (const auto* parents : {&idle, &known})
-    if (const auto* parent = largest_fitting_parent(job, *parents))
-      return *parent;
-  return shared_libraries(libraries_in(job), known, 0);
+bool allows_branches(const std::optional<sandbox_plan>& sandbox) {
+  return !sandbox || std::ranges::all_of(sandbox->limits, [](const auto& limit) {
+    return limit.controller == "cpu";
+  });
 }
 
-module_list larger_parent_modules(const module_list& job, const module_list& parent,
-                                  const std::vector<module_list>& known) {
+module_list root_modules(const module_list& job, const std::optional<sandbox_plan>& sandbox) {
+  auto libraries = libraries_in(job);
+  if (libraries.size() > 1 && allows_branches(sandbox))
+    libraries.resize(1);
+  return libraries;
+}
+
+std::vector<module_list> branches_for(const module_list& job, const module_list& root) {
+  // Each costs a few megabytes, and few jobs share a longer prefix.
+  constexpr std::size_t depth_max = 3;
   const auto libraries = libraries_in(job);
-  const auto count = libraries_in(parent).size();
-  return libraries.size() == count ? job : shared_libraries(libraries, known, count);
+  auto [rest_of_root, next] = std::ranges::mismatch(root, libraries);
+  std::vector<module_list> branches;
+  while (rest_of_root == root.end() && next != libraries.end()) {
+    const auto package = top_level_package(*next);
+    const auto is_last = branches.size() + 1 == depth_max;
+    while (next != libraries.end() && (is_last || top_level_package(*next) == package))
+      ++next;
+    branches.emplace_back(libraries.begin(), next);
+  }
+  return branches;
 }
 
-bool import_costs::add(const std::string& parent_key, std::int64_t import_us, std::int64_t now_ms) {
-  constexpr std::int64_t slow_import_us = 300'000;
-  constexpr std::int64_t sum_max_us = 1'000'000;
-  constexpr std::int64_t decay_us_per_ms = 2;
-  constexpr std::size_t sums_max = 1024;
-  if (zero_at_ms_.size() >= sums_max && !zero_at_ms_.contains(parent_key))
-    zero_at_ms_.erase(
-      std::ranges::min_element(zero_at_ms_, {}, [](const auto& sum) { return sum.second; }));
-  auto& zero_at = zero_at_ms_[parent_key];
-  zero_at = std::max(zero_at, now_ms) + import_us / decay_us_per_ms;
-  if (import_us < slow_import_us && (zero_at - now_ms) * decay_us_per_ms < sum_max_us)
-    return false;
-  zero_at_ms_.erase(parent_key);
-  return true;
+module_list missing_modules(module_list job, const module_list& parent) {
+  std::erase_if(job, [&](const auto& module) { return std::ranges::count(parent, module) != 0; });
+  return job;
+}
+
+std::vector<module_list> split_module_lists(const module_list& joined) {
+  std::vector<module_list> lists(1);
+  for (const auto& module : joined)
+    if (module.empty())
+      lists.emplace_back();
+    else
+      lists.back().push_back(module);
+  lists.pop_back();
+  return lists;
+}
+
+module_list with_module_list(const module_list& joined, const module_list& libraries) {
+  auto lists = split_module_lists(joined);
+  std::erase(lists, libraries);
+  if (lists.size() >= warm_branches_max)
+    lists.erase(lists.begin());
+  lists.push_back(libraries);
+  module_list all;
+  for (const auto& list : lists) {
+    all.insert(all.end(), list.begin(), list.end());
+    all.emplace_back();
+  }
+  return all;
 }
 
 } // namespace tutti::worker

@@ -1,7 +1,8 @@
 #pragma once
 
-#include <cstdint>
-#include <map>
+#include "actors/executors/process/sandbox_plan.hpp"
+
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,24 +15,27 @@ using module_list = std::vector<std::string>;
 /// Without the modules of the standard library whose import has no effect on others.
 module_list libraries_in(const module_list& modules);
 
-/// The largest parent that fits: an `idle` one, or else a `known` one. Otherwise a new one, which
-/// can also serve the jobs of a known parent that starts with the same libraries.
-module_list choose_parent_modules(const module_list& job, const std::vector<module_list>& idle,
-                                  const std::vector<module_list>& known);
+/// A branch is a parent that another one has forked, and that has imported more. It is in the same
+/// cgroups, so the branches of other jobs would count toward a limit on memory or processes.
+bool allows_branches(const std::optional<sandbox_plan>& sandbox);
 
-/// The parent to start if jobs spend too much time on the modules that `parent` lacks.
-module_list larger_parent_modules(const module_list& job, const module_list& parent,
-                                  const std::vector<module_list>& known);
+/// The modules of the parent that starts as a new interpreter.
+module_list root_modules(const module_list& job, const std::optional<sandbox_plan>& sandbox);
 
-/// Sums the import time that a further parent of each key would have saved.
-class import_costs {
-public:
-  /// Whether starting that parent pays: one import is slow, or fast ones are frequent.
-  bool add(const std::string& parent_key, std::int64_t import_us, std::int64_t now_ms);
+/// The branches that lead from `root` to a parent with all libraries of `job`. Each list extends
+/// the one before it. Empty unless `root` is a prefix of these libraries.
+std::vector<module_list> branches_for(const module_list& job, const module_list& root);
 
-private:
-  /// A sum decays at a constant rate, so it is kept as the time at which it reaches zero.
-  std::map<std::string, std::int64_t> zero_at_ms_;
-};
+/// The modules of `job` that `parent` lacks.
+module_list missing_modules(module_list job, const module_list& parent);
+
+/// In an order without a job, `job_modules` has the libraries of several recent jobs. An empty name
+/// ends each list.
+std::vector<module_list> split_module_lists(const module_list& joined);
+
+/// Adds `libraries` as the last list, and removes the oldest one if there are too many.
+module_list with_module_list(const module_list& joined, const module_list& libraries);
+
+inline constexpr std::size_t warm_branches_max = 16;
 
 } // namespace tutti::worker

@@ -51,7 +51,7 @@ warm_pool::warm_pool(const runner_options& options, supervisor_pool& supervisors
 }
 
 warm_claim warm_pool::claim(job_spec& spec, const python_job& job) {
-  warm_claim made{.job_modules = job.preload, .run = job.run, .is_last_of_run = job.is_last_of_run};
+  warm_claim made{.run = job.run, .is_last_of_run = job.is_last_of_run};
   if (!spec.warm)
     return made;
   auto& warm = *spec.warm;
@@ -64,8 +64,7 @@ warm_claim warm_pool::claim(job_spec& spec, const python_job& job) {
   if (const auto* waiting = idle_.find_session(made.session))
     warm.parent_modules = waiting->claim.parent_modules;
   else if (warm.parent_modules.empty())
-    warm.parent_modules = choose_parent_modules(job.preload, idle_.modules_of(family),
-                                                recipes_.modules_of(family));
+    warm.parent_modules = root_modules(job.preload, spec.sandbox);
   made.parent_modules = warm.parent_modules;
   made.key = recipe_key(family, warm.parent_modules);
   auto* recipe = recipes_.find(made.key);
@@ -80,6 +79,7 @@ warm_claim warm_pool::claim(job_spec& spec, const python_job& job) {
     recipe->is_transient = false;
   }
   recipe->used_ms = warm_clock_ms();
+  remember_branches(*recipe, job.preload);
   return made;
 }
 
@@ -93,8 +93,6 @@ std::optional<supervisor_process> warm_pool::take(const warm_claim& claim) {
 void warm_pool::keep(supervisor_process process, const warm_claim& claim, const warm_state& state) {
   add_idle(
     {.process = std::move(process), .claim = claim, .state = state, .used_ms = warm_clock_ms()});
-  if (state.import_us > 0)
-    plan_larger_parent(claim, state.import_us);
 }
 
 void warm_pool::on_job_ended(const warm_claim& claim) {
@@ -108,7 +106,6 @@ void warm_pool::add_idle(idle_parent parent) {
   const auto now = warm_clock_ms();
   parent.created_ms = now - parent.state.age_ms;
   if (auto* recipe = recipes_.find(parent.claim.key)) {
-    recipe->is_planned = false;
     recipe->used_ms = parent.used_ms;
     parent.is_transient = recipe->is_transient;
     if (recipe->is_transient) {
@@ -128,33 +125,6 @@ void warm_pool::add_idle(idle_parent parent) {
     if (!excess->is_transient && !idle_.has(excess->claim.key))
       recipes_.remove(excess->claim.key);
   }
-}
-
-void warm_pool::plan_larger_parent(const warm_claim& claim, std::int64_t import_us) {
-  const auto* smaller = recipes_.find(claim.key);
-  if (smaller == nullptr)
-    return;
-  const auto now = warm_clock_ms();
-  auto modules = larger_parent_modules(claim.job_modules, claim.parent_modules,
-                                       recipes_.modules_of(smaller->family));
-  const auto key = recipe_key(smaller->family, modules);
-  if (key == claim.key || (startup_ && key == startup_key_)
-      || !import_costs_.add(key, import_us, now))
-    return;
-  tidy_ms_ = now;
-  // Its parents were busy, so the jobs need one more.
-  if (auto* known = recipes_.find(key)) {
-    known->start_ms = known->used_ms = now;
-    return;
-  }
-  auto& larger = recipes_.add(key, {.family = smaller->family,
-                                    .order = smaller->order,
-                                    .used_ms = now,
-                                    .start_ms = now,
-                                    .is_planned = true,
-                                    .only_run = smaller->only_run,
-                                    .is_transient = smaller->is_transient});
-  larger.order.warm->parent_modules = std::move(modules);
 }
 
 void warm_pool::tidy() {

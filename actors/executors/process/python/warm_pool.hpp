@@ -34,7 +34,6 @@ public:
 
 private:
   void add_idle(idle_parent parent);
-  void plan_larger_parent(const warm_claim& claim, std::int64_t import_us);
   void start_due_parent();
   void finish_startup();
 
@@ -42,7 +41,6 @@ private:
   supervisor_pool& supervisors_;
   idle_parents idle_;
   parent_recipes recipes_;
-  import_costs import_costs_;
   /// The name of a session depends on secrets, and is written to the disk.
   std::string salt_;
   std::optional<parent_startup> startup_;

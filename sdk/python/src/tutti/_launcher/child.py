@@ -5,18 +5,17 @@ from __future__ import annotations
 import contextlib
 import ctypes
 import importlib.machinery
-import mmap
 import os
 import signal
 import socket
 import sys
-import time
+from collections.abc import Iterator
 from typing import Any, NoReturn
 
 from . import job, paths, shutdown
 from .generators import Generators
 from .inputs import ImportInputs
-from .preload import import_modules
+from .preload import created_directories, empty_directory, import_modules, reported_directory
 from .session import Session
 
 _PR_SET_PDEATHSIG = 1
@@ -37,11 +36,11 @@ class Template:
     """What a child must know about its parent. Created before the parent imports anything."""
 
     def __init__(self, entry: str, cold_command: list[str], cold_modules: list[str], package_paths: list[str]) -> None:
+        # Not set if the step has chosen a working directory, which all attempts of this parent then share.
+        self._attempt_directory = os.environ.pop("TUTTI_PRELOAD_CWD", None)
         self.inputs = ImportInputs(cold_modules)
         self.generators = Generators()
         self.is_stale = False
-        # A child writes its import time there, and unmaps it before the job runs.
-        self.import_us = mmap.mmap(-1, 8)
         self._cold_command = cold_command
         self._package_paths = package_paths
         self._entry = entry
@@ -57,14 +56,28 @@ class Template:
         self._sigterm_handler: Any = signal.SIG_DFL
         _libc.prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 
-    def capture(self, directories: dict[str, int]) -> None:
+    @contextlib.contextmanager
+    def importing(self) -> Iterator[None]:
+        """Records what the imports depend on, and what they have prepared for each job."""
+        with empty_directory() if self._attempt_directory else contextlib.nullcontext() as import_directory:
+            self._create_directories()
+            with (reported_directory(self._attempt_directory) if self._attempt_directory else contextlib.nullcontext(),
+                  self.generators.recording(), self.inputs.recording()):
+                yield
+                shutdown.flush_streams()
+            self._capture(created_directories(import_directory) if import_directory else {})
+        os.chdir("/")
+
+    def _capture(self, directories: dict[str, int]) -> None:
         """Called after the imports. Each job gets the `directories` that they have created, with these modes."""
         self._directories = directories
         self._sigterm_handler = _signal.getsignal(signal.SIGTERM) or _signal.SIG_DFL
         entries = os.environ["PYTHONPATH"].split(":") if os.environ.get("PYTHONPATH") else []
         self._relative_paths = {os.path.abspath(entry): entry for entry in entries if not os.path.isabs(entry)}
         self.inputs.record_files([*self._package_paths, *paths.bundle_directories(os.environ.get("TUTTI_BUNDLE"))])
-        # A job has the same user, and must not be able to change the parent of the next job.
+
+    def protect(self) -> None:
+        """A job has the same user, and must not be able to change the parent of the next job."""
         _libc.prctl(_PR_SET_DUMPABLE, 0, 0, 0, 0)
 
     def rehearse(self) -> None:
@@ -77,9 +90,18 @@ class Template:
         sys.path_importer_cache.pop(directory, None)
         importlib.machinery.PathFinder.find_spec("tutti", [directory])
 
+    def become_branch(self, directory: str) -> None:
+        """Leaves a fork in the state in which its parent was after the imports, but in the directory of the current job."""
+        self._leave_parent()
+        self._parent_pid = os.getpid()
+        _libc.prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+        os.chdir(directory)
+        self._resolve_relative_paths()
+
     def become_job(self, descriptors: list[int], session_channel: socket.socket | None, memory_bytes_max: int) -> NoReturn:
         code = 1
         try:
+            os.setsid()
             self._leave_parent()
             session = Session(session_channel, memory_bytes_max) if session_channel else None
             if session:
@@ -97,7 +119,6 @@ class Template:
             os._exit(code)
 
     def _leave_parent(self) -> None:
-        os.setsid()
         _libc.prctl(_PR_SET_PDEATHSIG, _signal.SIGKILL, 0, 0, 0)
         if os.getppid() != self._parent_pid:
             os._exit(1)
@@ -130,13 +151,10 @@ class Template:
         sys.path[position:position] = added
         self.generators.reseed()
         if missing := [name for name in modules if name not in sys.modules]:
-            start = time.process_time_ns()
             sys.path[:0] = listed
             import_modules(missing)
             for path in listed:
                 sys.path.remove(path)
-            self.import_us[:] = ((time.process_time_ns() - start) // 1000).to_bytes(8, "little")
-        self.import_us.close()
 
     def _continue(self, session: Session, descriptors: list[int]) -> None:
         directory, keyctl, variables, modules = self._read_job(descriptors[0])
@@ -168,9 +186,15 @@ class Template:
         mark = variables[_MARK]
         if len(mark) < self._mark_size:
             ctypes.memmove(self._mark_address, mark + b"\0", len(mark) + 1)
+        self._create_directories()
+        self._resolve_relative_paths()
+
+    def _create_directories(self) -> None:
         for path, mode in self._directories.items():
             with contextlib.suppress(OSError):  # An input may have that name.
                 os.mkdir(path, mode)
+
+    def _resolve_relative_paths(self) -> None:
         if self._relative_paths:
             # Python has resolved a relative PYTHONPATH against an earlier directory.
             earlier = self._relative_paths

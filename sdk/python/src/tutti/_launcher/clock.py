@@ -37,6 +37,8 @@ class ClockReads:
         def on_format(pattern: str, moment: Any = None) -> None:
             self._was_read |= moment is None
 
+        if not self._was_read:
+            self._started = time.time()
         earlier = sys.gettrace()
         sys.settrace(on_call)
         with observed(time, "localtime", on_conversion), observed(time, "gmtime", on_conversion), observed(time, "strftime", on_format):

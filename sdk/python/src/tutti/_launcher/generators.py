@@ -23,44 +23,50 @@ class Generators:
         self._unseeded: dict[int, Any] = {}
         self._entropy: set[int] = set()
         self._numpy_generators: list[Any] = []
-        self._twister_addresses: list[int] = []
+        self._twisters: dict[int, Any] = {}  # By the address of their state.
+        self._is_recording = False  # A module may keep the functions that record.
 
     @contextlib.contextmanager
     def recording(self) -> Iterator[None]:
         real_seed, real_bits = random.Random.seed, random.SystemRandom.getrandbits
         shared = vars(random)["_inst"]
         self._unseeded[id(shared)] = shared
-        is_recording = True  # A module may keep these functions.
+        self._is_recording = True
 
         def seed(generator: random.Random, a: Any = None, version: int = 2) -> None:
             real_seed(generator, a, version)
             self._unseeded.pop(id(generator), None)
-            if a is None and is_recording:
+            if a is None and self._is_recording:
                 self._unseeded[id(generator)] = generator
 
         def getrandbits(generator: random.SystemRandom, k: int) -> int:
             """NumPy takes the seed of a generator that has none from here."""
             bits = real_bits(generator, k)
-            if is_recording:
+            if self._is_recording:
                 self._entropy.add(bits)
             return bits
 
         with (replaced(random.Random, "seed", seed), replaced(random, "seed", shared.seed),
               replaced(random.SystemRandom, "getrandbits", getrandbits)):
+            # A branch starts with new seeds, and so notices if its imports seed a generator of its ancestors.
+            inherited = [*self._numpy_generators, *self._twisters.values()]
+            self._numpy_generators, self._twisters = inherited, {}
+            self.reseed()
+            self._numpy_generators = []
             yield
-        is_recording = False
-        self.has_global_seed = not self._unseeded.pop(id(shared), None)
+        self._is_recording = False
+        self.has_global_seed |= not self._unseeded.pop(id(shared), None)
         with contextlib.suppress(KeyError, AttributeError):  # A seed that a program has chosen is far smaller than a random one.
             self.has_global_seed |= sys.modules["torch"].initial_seed() < 1 << 32
         if numpy_random := sys.modules.get("numpy.random"):
             try:
-                self._find_numpy_generators(numpy_random)
+                self._find_numpy_generators(numpy_random, inherited)
             except AttributeError:  # This version has other internals.
                 self.has_global_seed = True
 
-    def _find_numpy_generators(self, numpy_random: Any) -> None:
+    def _find_numpy_generators(self, numpy_random: Any, inherited: list[Any]) -> None:
         shared = numpy_random.mtrand._rand._bit_generator
-        for generator in [item for item in gc.get_objects() if issubclass(type(item), numpy_random.BitGenerator)]:
+        for generator in inherited + [item for item in gc.get_objects() if issubclass(type(item), numpy_random.BitGenerator)]:
             entropy = getattr(generator._seed_seq, "entropy", None)
             if generator is shared:
                 self.has_global_seed |= entropy is None
@@ -68,7 +74,7 @@ class Generators:
             elif not isinstance(entropy, int) or entropy not in self._entropy:
                 continue
             if address := _twister_address(generator):
-                self._twister_addresses.append(address)
+                self._twisters[address] = generator
             else:
                 self._numpy_generators.append(generator)
 
@@ -76,7 +82,7 @@ class Generators:
         """`ssl` and the global generator of `random` reseed themselves after a fork."""
         for generator in list(self._unseeded.values()):
             generator.seed()
-        for address in self._twister_addresses:
+        for address in self._twisters:
             ctypes.memmove(address, os.urandom(_TWISTER_BYTES), _TWISTER_BYTES)
         for generator in self._numpy_generators:
             generator.__init__()

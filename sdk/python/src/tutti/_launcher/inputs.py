@@ -28,6 +28,7 @@ class ImportInputs:
         """`cold_modules` are those that a new interpreter also imports before it sees the bundle."""
         self._unshadowed = {*cold_modules, *sys.builtin_module_names}
         self._names: set[str] = set()
+        self._recorded_modules: set[str] = set()  # By the ancestors of a branch.
         self._variables = set(_NATIVE_NAMES)
         self._clock = ClockReads()
         self._data_files: dict[str, int] = {}
@@ -51,6 +52,7 @@ class ImportInputs:
             self._variables.add(variables.encodekey(name))
             return get_variable(variables, name)
 
+        self._started = time.time()
         sys.meta_path.insert(0, self)
         with (replaced(type(os.environ), "__getitem__", read_variable), observed(builtins, "open", self._record_open),
               observed(io, "open", self._record_open), self._clock.recording()):
@@ -78,12 +80,13 @@ class ImportInputs:
             # A missing file that exists by now is a cache.
             if path not in self._written_files and not path.startswith(skipped) and (changed or not _change_time(path)):
                 (self._installed_files if is_installed(path) else self._loose_files)[path] = changed
-        for module in list(sys.modules.values()):
-            if (path := file_of(module)) and not path.startswith(skipped):
+        for name in sys.modules.keys() - self._recorded_modules:
+            if (path := file_of(sys.modules.get(name))) and not path.startswith(skipped):
                 files = self._installed_files if is_installed(path) else self._loose_files
                 changed = _change_time(path)
                 # A file that was replaced during the imports may have been read before.
-                files[path] = -1 if self._started < changed / 1e9 < time.time() else changed
+                files[path] = -1 if self._started < changed / 1e9 < time.time() else files.get(path, changed)
+            self._recorded_modules.add(name)
 
     def have_changed(self) -> bool:
         """An installer also changes a directory of `sys.path`, so the many installed files need not be checked for each job."""

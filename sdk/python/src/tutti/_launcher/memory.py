@@ -8,6 +8,9 @@ import gc
 import itertools
 from collections.abc import Callable
 
+from .paths import read_bytes
+from .session import resident_bytes
+
 _REHEARSALS = 12
 _POOL_BYTES = 16 << 10
 _SMALL_OBJECT_BYTES_MAX = 512
@@ -26,6 +29,13 @@ def prepare_for_forks(rehearsals: list[Callable[[], None] | None]) -> None:
     gc.freeze()
     with contextlib.suppress(AttributeError, OSError):
         _fill_pools()
+
+
+def private_kb() -> int:
+    """The memory that a branch adds to that of its ancestors."""
+    with contextlib.suppress(OSError):
+        return sum(int(line.split()[1]) for line in read_bytes("/proc/self/smaps_rollup").splitlines() if line.startswith(b"Private_"))
+    return resident_bytes() >> 10
 
 
 def _fill_pools() -> None:

@@ -2,16 +2,19 @@
 
 Standard input is a packet socket to the supervisor (tools/step/warm_parent.hpp):
 
-    to the supervisor   ready                       the imports are done
+    to the supervisor   ready KB                    the imports are done
+    to the parent       branch                      fork a parent that imports more. With descriptors: a directory and the modules,
+                                                    the channel of that parent, and usually the job's stdout and stderr
+    to the supervisor   forked KB|present|declined  the branch is ready, is not needed, or the job has to import the modules itself
     to the parent       job|graceful-job [BYTES]    with descriptors: the job's description, and usually its stdout and stderr.
                                                     With BYTES, the job belongs to a session, which may keep that much memory
     to the parent       end-session, or no-job      the response is `idle`
     to the supervisor   sigterm                     the parent has received SIGTERM while a job runs
     to the supervisor   ended STATUS                the job's main process has ended, but others are left
-    to the supervisor   idle STATUS CPU_US RSS_KB PARENT_BYTES SESSION_BYTES IMPORT_US IS_STALE
+    to the supervisor   idle STATUS CPU_US RSS_KB SESSION_BYTES IS_STALE
                                                     all processes of the job have ended, except the fork of a session
 
-For a graceful job, the supervisor sends SIGTERM only to the parent, which forwards it. Only the child reads the
+For a graceful job, the supervisor sends SIGTERM only to the first parent, and each forwards it. Only the child reads the
 description, so no parameter or secret is ever in the memory of the parent.
 """
 
@@ -24,39 +27,39 @@ import signal
 import socket
 import sys
 from types import FrameType
+from typing import NoReturn
 
 from . import child, shutdown
-from .memory import prepare_for_forks
-from .preload import created_directories, empty_directory, import_modules, reported_directory, without_native_exit_handlers
+from .memory import prepare_for_forks, private_kb
+from .paths import read_bytes
+from .preload import import_modules, without_native_exit_handlers
 from .session import resident_bytes
 
 
-def serve(template: child.Template, entry: str, preload: list[str], attempt_directory: str | None) -> None:
+def serve(template: child.Template, entry: str, preload: list[str]) -> NoReturn:
     channel = socket.socket(fileno=os.dup(0))
     null = os.open(os.devnull, os.O_RDWR)
     os.dup2(null, 0)
-    with empty_directory() if attempt_directory else contextlib.nullcontext() as import_directory:
-        with (reported_directory(attempt_directory) if attempt_directory else contextlib.nullcontext(),
-              template.inputs.recording(), template.generators.recording()):
-            _import_modules(entry, preload)
-        template.capture(created_directories(import_directory) if import_directory else {})
-    os.chdir("/")
-    prepare_for_forks([template.rehearse, getattr(sys.modules.get(entry.partition(":")[0]), "rehearse", None)])
+    module = entry.partition(":")[0]
+    with template.importing():
+        with contextlib.suppress(Exception):
+            importlib.import_module(module).warm_up()
+        with without_native_exit_handlers():
+            import_modules(preload)
+    prepare_for_forks([template.rehearse, getattr(sys.modules.get(module), "rehearse", None)])
     parent = _Parent(channel, template, null)
-    channel.send(b"ready")
-    while parent.serve_request():
-        pass
-    os._exit(0)
+    channel.send(b"ready %d" % (resident_bytes() >> 10))
+    parent.serve()
 
 
-def _import_modules(entry: str, preload: list[str]) -> None:
-    with contextlib.suppress(Exception):
-        warm_up = getattr(importlib.import_module(entry.partition(":")[0]), "warm_up", None)
-        if warm_up:
-            warm_up()
-    with without_native_exit_handlers():
-        import_modules(preload)
-    shutdown.flush_streams()
+def _children() -> set[int] | None:
+    """None if the kernel does not list them."""
+    lists = []
+    with contextlib.suppress(OSError):
+        for thread in os.listdir("/proc/self/task"):
+            with contextlib.suppress(OSError):  # The thread may have exited.
+                lists.append(read_bytes(f"/proc/self/task/{thread}/children"))
+    return set(map(int, b" ".join(lists).split())) if lists else None
 
 
 class _Parent:
@@ -71,16 +74,69 @@ class _Parent:
         self._session_cpu_us = 0
         self._forwards_stop = False
         self._is_stopping = False
+        self._branches: set[int] = set()
+        template.protect()
         # A library may have set a default timeout, or made the kernel discard the status of children.
         channel.setblocking(True)
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)
         signal.signal(signal.SIGTERM, self._on_sigterm)
 
-    def serve_request(self) -> bool:
-        """False when the supervisor has closed the channel."""
-        request, descriptors, _, _ = socket.recv_fds(self._channel, 64, 3)
-        if not request:
-            return False
+    def serve(self) -> NoReturn:
+        while True:
+            request, descriptors, _, _ = socket.recv_fds(self._channel, 64, 4)
+            if not request:
+                os._exit(0)
+            self._channel.send(self._serve_branch(descriptors) if request == b"branch" else self._serve_job(request, descriptors))
+
+    def _serve_branch(self, descriptors: list[int]) -> bytes:
+        description, channel, *streams = descriptors
+        directory, *modules = os.fsdecode(os.pread(description, os.fstat(description).st_size, 0)).split("\0")
+        os.close(description)
+        for target, stream in enumerate(streams, start=1):
+            os.dup2(stream, target)
+            os.close(stream)
+        self._branches = {pid for pid in self._branches if not os.waitpid(pid, os.WNOHANG)[0]}
+        self._template.is_stale |= bool(streams) and self._template.inputs.have_changed()
+        try:
+            if all(name in sys.modules for name in modules):
+                return b"present"
+            if self._template.is_stale or _children() != self._branches or not (memory_kb := self._fork_branch(channel, directory, modules)):
+                return b"declined"
+        finally:
+            os.close(channel)
+        self._release_streams()
+        return b"forked " + memory_kb
+
+    def _fork_branch(self, channel: int, directory: str, modules: list[str]) -> bytes:
+        """Returns its memory when it is ready, or nothing if an import has ended it."""
+        reader, writer = os.pipe()
+        if pid := os.fork():
+            self._branches.add(pid)
+            os.close(writer)
+            with open(reader, "rb", buffering=0) as pipe:
+                return pipe.read(32)
+        try:
+            os.close(reader)
+            os.dup2(channel, self._channel.fileno(), inheritable=False)
+            os.close(channel)
+            self._template.become_branch(directory)
+            with self._template.importing(), without_native_exit_handlers():
+                import_modules(modules)
+            prepare_for_forks([])
+            memory_kb = private_kb()
+            branch = _Parent(self._channel, self._template, self._null)
+            os.write(writer, b"%d" % memory_kb)
+            os.close(writer)
+            branch.serve()
+        finally:
+            os._exit(1)
+
+    def _release_streams(self) -> None:
+        """The first job inherits the streams, so that its log also has the output of the imports."""
+        os.dup2(self._null, 1)
+        os.dup2(self._null, 2)
+
+    def _serve_job(self, request: bytes, descriptors: list[int]) -> bytes:
         kind, _, memory = request.partition(b" ")
         self._forwards_stop = kind == b"graceful-job"
         if kind in (b"job", b"graceful-job"):
@@ -92,16 +148,10 @@ class _Parent:
         for descriptor in descriptors:
             os.close(descriptor)
         if len(descriptors) == 1:
-            # The first job inherits the streams, so that its log also has the output of the imports.
-            os.dup2(self._null, 1)
-            os.dup2(self._null, 2)
+            self._release_streams()
         status, cpu_us, rss_kb, session_bytes = self._await_session() or (*self._await_exit(), 0)
         self._has_job = False
-        import_us = int.from_bytes(self._template.import_us, "little")
-        self._template.import_us[:] = bytes(8)
-        self._channel.send(b"idle %d %d %d %d %d %d %d" % (status, cpu_us, rss_kb, self._memory_bytes, session_bytes, import_us,
-                                                           self._template.is_stale))
-        return True
+        return b"idle %d %d %d %d %d" % (status, cpu_us, rss_kb, session_bytes, self._template.is_stale)
 
     def _forward(self, descriptors: list[int], fork_bytes: int | None) -> bool:
         if not self._session:
@@ -114,7 +164,7 @@ class _Parent:
         return True
 
     def _fork(self, descriptors: list[int], fork_bytes: int | None) -> None:
-        self._template.is_stale = len(descriptors) > 1 and self._template.inputs.have_changed()
+        self._template.is_stale |= len(descriptors) > 1 and self._template.inputs.have_changed()
         theirs = None
         if fork_bytes is not None:
             self._session, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
@@ -154,17 +204,21 @@ class _Parent:
         cpu_seconds = 0.0
         rss_kb = 0
         options = 0
+        has_ended = False
         with contextlib.suppress(ChildProcessError):
-            while self._pid:
+            while self._pid and not (has_ended and self._branches and _children() == self._branches):
                 pid, wait_status, usage = os.wait4(-1, options)
                 if pid == 0:
                     self._end_leftovers(status)
                     options = 0
                     continue
+                if pid in self._branches:
+                    self._branches.remove(pid)
+                    continue
                 cpu_seconds += usage.ru_utime + usage.ru_stime
                 rss_kb = max(rss_kb, usage.ru_maxrss)
                 if pid == self._pid:
-                    status = wait_status
+                    status, has_ended = wait_status, True
                     options = os.WNOHANG
         self._pid = 0
         cpu_us, self._session_cpu_us = max(0, int(cpu_seconds * 1e6) - self._session_cpu_us), 0
@@ -181,6 +235,10 @@ class _Parent:
     def _on_sigterm(self, number: int, _: FrameType | None) -> None:
         """Outlives a job that is being stopped, which would otherwise lose its grace period."""
         if self._pid == 0 or not self._has_job:
+            for pid in self._branches:  # One of them may have the job.
+                with contextlib.suppress(OSError):
+                    os.kill(pid, number)
+                    os.waitpid(pid, 0)
             os._exit(128 + number)
         self._is_stopping = True
         with contextlib.suppress(OSError):

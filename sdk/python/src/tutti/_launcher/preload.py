@@ -15,6 +15,17 @@ from typing import Any
 _DIRECTORIES_MAX = 256
 
 
+class _Importing:
+    """Modules may keep the substitutes below. These must do nothing in a job, and work again while a branch imports."""
+
+    observer_count = 0
+    directory: str | None = None
+    had_threads = False
+
+
+_exit_handlers: list[Any] = []
+
+
 def import_modules(names: list[str]) -> None:
     """Skips what fails: a job that needs the module imports it again, and reports the error."""
     for name in names:
@@ -40,12 +51,12 @@ class _Observed:
     def __init__(self, function: Callable[..., Any], observer: Callable[..., None]) -> None:
         functools.update_wrapper(self, function)
         self._function = function
-        self.observer: Callable[..., None] | None = observer
+        self._observer = observer
 
     def __call__(self, *args: Any, **kwargs: Any) -> Any:
-        if self.observer:
+        if _Importing.observer_count:
             with contextlib.suppress(Exception):  # The function reports invalid arguments.
-                self.observer(*args, **kwargs)
+                self._observer(*args, **kwargs)
         return self._function(*args, **kwargs)
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -61,19 +72,19 @@ class _Observed:
 @contextlib.contextmanager
 def observed(owner: object, name: str, observer: Callable[..., None]) -> Iterator[None]:
     """Passes the arguments of each call of a built-in function to `observer` first."""
-    substitute = _Observed(getattr(owner, name), observer)
-    with replaced(owner, name, substitute):
+    _Importing.observer_count += 1
+    with replaced(owner, name, _Observed(getattr(owner, name), observer)):
         yield
-    substitute.observer = None
+    _Importing.observer_count -= 1
 
 
 @contextlib.contextmanager
 def without_native_exit_handlers() -> Iterator[None]:
     """A fork lacks the threads that an import has started. Native code that waits for one at exit, as Polars does, would never return."""
-    handlers: list[Any] = []
-    with observed(atexit, "register", lambda handler, /, *_, **__: handlers.append(handler)):
+    with observed(atexit, "register", lambda handler, /, *_, **__: _exit_handlers.append(handler)):
         yield
-    for handler in handlers if os.path.isdir("/proc/self/task") and len(os.listdir("/proc/self/task")) > 1 else ():
+    _Importing.had_threads |= os.path.isdir("/proc/self/task") and len(os.listdir("/proc/self/task")) > 1
+    for handler in _exit_handlers if _Importing.had_threads else ():
         if isinstance(handler, BuiltinFunctionType) and not isinstance(handler.__self__, io.IOBase):
             atexit.unregister(handler)
 
@@ -98,16 +109,16 @@ def empty_directory() -> Iterator[str]:
 def reported_directory(path: str) -> Iterator[None]:
     """A library that remembers `os.getcwd()` gets `path`, which names the directory of whichever attempt uses it."""
     real_getcwd = os.getcwd
-    directory: str | None = real_getcwd()
+    _Importing.directory = real_getcwd()
 
     def getcwd() -> str:
         current = real_getcwd()
-        return path if current == directory else current
+        return path if current == _Importing.directory else current
 
     # The `pathlib` of Python 3.10 stores the function in a class.
     with replaced(os, "getcwd", staticmethod(getcwd)):
         yield
-    directory = None  # A module may have kept the function.
+    _Importing.directory = None
 
 
 def created_directories(root: str) -> dict[str, int]:

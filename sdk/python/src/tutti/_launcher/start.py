@@ -31,9 +31,7 @@ def _main() -> None:
     package_paths = [*sdk, os.path.dirname(os.path.dirname(directory))]
     sys.path[:0] = [*package.paths.bundle_directories(os.environ.get("TUTTI_BUNDLE")), *package_paths]
     if mode == "warm":
-        # Not set if the step has chosen a working directory, which all attempts of this parent then share.
-        attempt_directory = os.environ.pop("TUTTI_PRELOAD_CWD", None)
-        package.parent.serve(package.child.Template(entry, cold_command, cold_modules, package_paths), entry, preload, attempt_directory)
+        package.parent.serve(package.child.Template(entry, cold_command, cold_modules, package_paths), entry, preload)
     else:
         sys.exit(package.job.run(entry))
 
