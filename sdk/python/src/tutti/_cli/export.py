@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import json
 import os
 import sys
@@ -35,4 +36,5 @@ def main(options: Namespace) -> int:
             print_error(options.source, error)
             return USER_ERROR
         output.write(json.dumps(manifest))
+    gc.freeze()  # At exit, Python would search all objects of the libraries for garbage several times.
     return 0

@@ -3,16 +3,34 @@
 from __future__ import annotations
 
 import contextlib
+import importlib.machinery
+import re
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from types import CodeType, FrameType
 from typing import Any
 
-from .preload import observed
+from .preload import observed, replaced
 
 _NAMES = frozenset({"now", "utcnow", "today"})
 _AGE_SECONDS_MAX = 300
+
+# Most calls during an import are below these functions, which read no date. Tracing makes them several times slower.
+_UNTRACED = ((vars(re).get("_compiler") or vars(re)["sre_compile"], "compile"), (importlib.machinery.FileFinder, "find_spec"),
+             (sys.modules["_frozen_importlib_external"].SourceLoader, "get_code"))
+
+
+def untraced(function: Callable[..., Any]) -> Callable[..., Any]:
+    def call(*args: Any, **kwargs: Any) -> Any:
+        tracer = sys.gettrace()
+        sys.settrace(None)
+        try:
+            return function(*args, **kwargs)
+        finally:
+            sys.settrace(tracer)
+
+    return call
 
 
 class ClockReads:
@@ -41,7 +59,10 @@ class ClockReads:
             self._started = time.time()
         earlier = sys.gettrace()
         sys.settrace(on_call)
-        with observed(time, "localtime", on_conversion), observed(time, "gmtime", on_conversion), observed(time, "strftime", on_format):
+        with (observed(time, "localtime", on_conversion), observed(time, "gmtime", on_conversion), observed(time, "strftime", on_format),
+              contextlib.ExitStack() as stack):
+            for owner, name in _UNTRACED:
+                stack.enter_context(replaced(owner, name, untraced(getattr(owner, name))))
             yield
         if sys.gettrace() is on_call:
             sys.settrace(earlier)

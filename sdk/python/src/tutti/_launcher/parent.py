@@ -29,7 +29,8 @@ import sys
 from types import FrameType
 from typing import NoReturn
 
-from . import child, shutdown
+from . import child
+from .clock import untraced
 from .memory import prepare_for_forks, private_kb
 from .paths import read_bytes
 from .preload import import_modules, without_native_exit_handlers
@@ -42,8 +43,8 @@ def serve(template: child.Template, entry: str, preload: list[str]) -> NoReturn:
     os.dup2(null, 0)
     module = entry.partition(":")[0]
     with template.importing():
-        with contextlib.suppress(Exception):
-            importlib.import_module(module).warm_up()
+        with contextlib.suppress(Exception):  # The entry point is part of the SDK, whose imports read no date.
+            untraced(lambda: importlib.import_module(module).warm_up())()
         with without_native_exit_handlers():
             import_modules(preload)
     prepare_for_forks([template.rehearse, getattr(sys.modules.get(module), "rehearse", None)])

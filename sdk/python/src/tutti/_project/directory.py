@@ -16,6 +16,7 @@ from tutti._project.loader import created_workflows
 from tutti._project.manifest import FORMAT, manifest_entry
 from tutti._project.references import References
 from tutti._project.reporting import USER_ERROR, print_error
+from tutti._project.shared_imports import import_for, leading_libraries
 from tutti.errors import TuttiError
 
 _PROCESSES_MAX = 8
@@ -32,7 +33,8 @@ def _export_file(path: str, bundler: Bundler, omitted: frozenset[str], out: path
         entries.append(manifest_entry(exported, out) | {
             "file": path, "identity": identity, "notices": exported.notices,
             "is_own": any(workflow.function is compiled.workflow.function for workflow in workflows)})
-    (out / "entries.json").write_text(json.dumps(entries), encoding="utf-8")
+    (out / "entries.part").write_text(json.dumps(entries), encoding="utf-8")
+    (out / "entries.part").rename(out / "entries.json")  # Marks the success.
 
 
 def _start(path: str, work: Callable[[str], None]) -> int:
@@ -51,19 +53,34 @@ def _start(path: str, work: Callable[[str], None]) -> int:
         os._exit(code)
 
 
-def _run_each(paths: Sequence[str], work: Callable[[str], None]) -> list[str]:
-    """Returns the paths whose process failed."""
-    pending, failed = list(reversed(paths)), []
-    running: dict[int, str] = {}
+def _run_each(paths: Sequence[str], work: Callable[[str], None]) -> None:
+    pending = list(reversed(paths))
+    running: set[int] = set()
     while pending or running:
         if pending and len(running) < min(os.cpu_count() or 1, _PROCESSES_MAX):
-            path = pending.pop()
-            running[_start(path, work)] = path
-            continue
-        process, status = os.wait()
-        if (finished := running.pop(process, None)) and status != 0:
-            failed.append(finished)
-    return failed
+            running.add(_start(pending.pop(), work))
+        else:
+            running.discard(os.wait()[0])
+
+
+def _run_sharing(libraries: dict[str, list[str]], work: Callable[[str], None]) -> None:
+    """`libraries` has those that each file imports next. Files with the same first one are loaded below a process that has imported it."""
+    groups: dict[str, dict[str, list[str]]] = {}
+    for path, names in libraries.items():
+        if names:
+            groups.setdefault(names[0], {})[path] = names[1:]
+
+    def run_group(library: str) -> None:
+        if not import_for(list(groups[library]), library):
+            os._exit(1)
+        gc.freeze()
+        _run_sharing(groups[library], work)
+
+    done: set[str] = set()
+    for library, group in groups.items():
+        if len(group) > 1 and os.waitpid(_start(library, run_group), 0)[1] == 0:
+            done.update(group)
+    _run_each([path for path in libraries if path not in done], work)
 
 
 def _merged(entries: list[dict[str, Any]]) -> list[dict[str, Any]]:
@@ -85,8 +102,9 @@ def export_directory(root: str, paths: Sequence[str], definitions: Sequence[str]
     references = References(bundler.prepare(paths, set(definitions)), definitions, paths)
     gc.freeze()  # A collection in a child would copy all pages.
     outputs = {path: pathlib.Path(directory, str(index)) for index, path in enumerate(paths)}
-    failed = _run_each(paths, lambda path: _export_file(path, bundler, references.unused_by(path), outputs[path]))
-    if failed := [path for path in paths if path in failed or not (outputs[path] / "entries.json").exists()]:
+    _run_sharing({path: leading_libraries(path) for path in paths},
+                 lambda path: _export_file(path, bundler, references.unused_by(path), outputs[path]))
+    if failed := [path for path in paths if not (outputs[path] / "entries.json").exists()]:
         raise TuttiError(f"cannot load {', '.join(os.path.relpath(path) for path in failed)}")
     entries = {path: json.loads((out / "entries.json").read_bytes()) for path, out in outputs.items()}
     workflows = _merged([entry for found in entries.values() for entry in found])

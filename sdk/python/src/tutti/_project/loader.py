@@ -16,6 +16,12 @@ from tutti._values.names import module_of_file
 from tutti.errors import TuttiError
 
 
+def search_path(path: str) -> list[str]:
+    """The directories that precede `sys.path` when the file is imported."""
+    workspace = find_workspace(root := find_root(path))
+    return import_directories(root, path) + list(map(source_directory, workspace.siblings if workspace else ()))
+
+
 def _import_file(path: str) -> ModuleType:
     if not os.path.isfile(path):
         raise TuttiError("there is no such file")
@@ -23,9 +29,7 @@ def _import_file(path: str) -> ModuleType:
     top_level = module_name.partition(".")[0]
     if top_level in sys.stdlib_module_names or top_level in sys.modules or "." in os.path.basename(path).removesuffix(".py"):
         raise TuttiError(f"steps could not import this file as the module {module_name}, whose name is taken or has a dot; rename the file")
-    workspace = find_workspace(root := find_root(path))
-    directories = import_directories(root, path) + list(map(source_directory, workspace.siblings if workspace else ()))
-    sys.path[:0] = directories
+    sys.path[:0] = directories = search_path(path)
     sys.dont_write_bytecode = True
     try:
         return importlib.import_module(module_name)
