@@ -30,7 +30,7 @@ def test_only_imports_that_the_project_cannot_affect_are_shared(tmp_path, files,
     for name in ("site-packages", "project"):
         (tmp_path / name).mkdir()
     (tmp_path / "site-packages/yaml.py").write_text(LIBRARY)
-    flows = {f"flow{index}.py": f"{head}\nimport tutti, yaml\n@tutti.workflow(id=yaml.VALUE + '{index}')\ndef flow():\n    tutti.shell('true')\n"
+    flows = {f"flow{index}.py": f"{head}\nimport tutti, yaml\n@tutti.workflow(id=yaml.VALUE + '{index}')\ndef flow():\n    tutti.shell('true')()\n"
              for index, head in enumerate(HEADS)}
     for name, text in (flows | files | {"settings.py": "import os; os.environ['MODE'] = 'settings'"}).items():
         (tmp_path / "project" / name).write_text(text)
