@@ -50,8 +50,6 @@ struct warm_state {
   std::int64_t parent_bytes = 0;
   /// Of the fork that waits for the next job of its session; 0 if there is none.
   std::int64_t session_bytes = 0;
-  /// CPU time that the last job has spent on modules that the parent lacks.
-  std::int64_t import_us = 0;
 };
 
 /// Bounds the age of what a library has read during its import, such as a configuration file.
