@@ -72,7 +72,8 @@ void in_back_off(reason& out, const step_state& attempt) {
 void explain_finished(reason& out, const shard_reader& from, const step_state& attempt) {
   const auto status = attempt.state.status;
   const auto lead = "finished as " + std::string{to_string(status)};
-  const auto detail = status == step_status::succeeded ? std::string{} : failure_with_error(attempt);
+  const auto detail = status == step_status::succeeded ? std::string{}
+                                                       : failure_with_error(attempt);
   const auto has_failed = !model::is_complete(status)
                           || status == step_status::completed_with_error;
   out.code = has_failed ? failure_code(attempt) : reason_code{wait_reason::completed};
