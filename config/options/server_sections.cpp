@@ -62,6 +62,7 @@ lines server_lines() {
   };
 }
 
+// NOLINTNEXTLINE(readability-function-size): a table without logic
 lines login_lines() {
   return {
     {scope::node,

@@ -3,6 +3,7 @@
 
 namespace tutti::config::sections {
 
+// NOLINTNEXTLINE(readability-function-size): a table without logic
 lines process_lines() {
   return {
     {scope::machine,

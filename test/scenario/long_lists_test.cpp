@@ -20,7 +20,7 @@ std::string json_array_of(const json_items& items) {
 }
 
 /// Also does the part of the blob store.
-class list_world : public world {
+class paged_loop_world : public world {
 public:
   using world::world;
 
@@ -110,7 +110,7 @@ std::string random_json_item(std::uint64_t kind, std::mt19937_64& random) {
 /// that has changed. Under protocol 5, every part gets the whole list.
 json_items loop_history(std::uint64_t seed, bool is_stored, std::uint64_t protocol) {
   std::mt19937_64 random{seed};
-  list_world w{seed % 2 == 0};
+  paged_loop_world w{seed % 2 == 0};
   w.protocol = [protocol] { return protocol; };
   json_items items(seed == 0 ? 270 : 3 + random() % 20);
   for (auto& item : items)
@@ -164,7 +164,7 @@ TEST_CASE("a part gets only its own items, also for a restart while the loop run
   for (std::size_t i = 0; i < items.size(); ++i)
     items[i] = fmt::format(R"("{:0100}")", i);
   for (const auto is_stored : {false, true}) {
-    list_world w{is_stored};
+    paged_loop_world w{is_stored};
     w.start_loop();
     w.output(is_stored ? w.store(items, 3000) : json_array_of(items));
     auto iteration = w.iteration("f", 66);
@@ -177,7 +177,7 @@ TEST_CASE("a part gets only its own items, also for a restart while the loop run
 }
 
 TEST_CASE("large items are split over slices and requests") {
-  list_world w;
+  paged_loop_world w;
   json_items items(5);
   for (std::size_t i = 0; i < items.size(); ++i)
     items[i] = fmt::format(R"("{:0140000}")", i);
@@ -189,7 +189,7 @@ TEST_CASE("large items are split over slices and requests") {
 }
 
 TEST_CASE("a loop waits for the blob store, and can be stopped or time out meanwhile") {
-  list_world w;
+  paged_loop_world w;
   w.is_store_down = true;
   w.start_loop();
   w.output(w.store({"1", "2"}, 1));
@@ -215,7 +215,7 @@ TEST_CASE("a stored list that cannot be used fails the loop before its first ite
          {{}, "does not refer to a stored list"},
          {{"1"}, "no such blob"},
          {{"1"}, "upgrade all members"}}) {
-    list_world w{true};
+    paged_loop_world w{true};
     w.options().foreach_iterations_max = 3;
     if (cause == "upgrade all members")
       w.protocol = [] { return protocol_6 - 1; };
@@ -231,7 +231,7 @@ TEST_CASE("a stored list that cannot be used fails the loop before its first ite
 }
 
 TEST_CASE("the pages of a list are deleted with their runs") {
-  list_world w;
+  paged_loop_world w;
   w.start_loop();
   w.output(w.store({"1", "2"}, 1));
   w.stop();

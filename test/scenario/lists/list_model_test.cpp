@@ -61,6 +61,7 @@ bool passes(const listed_workflow& one, const survey::workflow_filter& filter) {
 }
 
 /// By list, from each workflow in turn.
+// NOLINTNEXTLINE(readability-function-cognitive-complexity): one condition for each list
 std::map<std::string, lines> filter_all(const list_world& w, const list_caller& caller,
                                         const survey::workflow_filter& filter) {
   std::map<std::string, lines> lists;

@@ -144,6 +144,7 @@ private:
 
   std::deque<test::map_rows> rows_;
   engine::engine_options options_;
+  // NOLINTNEXTLINE(bugprone-capturing-this-in-member-variable): no test copies the fixture
   std::function<std::uint64_t()> protocol_ = [this] { return protocol; };
   engine::surroundings around_;
   std::set<std::pair<engine::time_ms, engine::shard_no>> timers_;

@@ -8,7 +8,7 @@
 using namespace tutti;
 
 TEST_CASE("the token of a pod works until the overlap of its CA ends") {
-  const test::temporary_folder data;
+  const tutti::test::temporary_folder data;
   config::node_options options;
   options.data = data.path();
   options.shards = 1;

@@ -13,7 +13,8 @@ using namespace tutti;
 TEST_CASE("the excerpts of recorded failures show their errors") {
   for (const std::string set : {"first", "second", "third"}) {
     std::ostringstream text;
-    text << std::ifstream{test::in_sources("test/fixtures/failures/" + set + ".json")}.rdbuf();
+    text
+      << std::ifstream{tutti::test::in_sources("test/fixtures/failures/" + set + ".json")}.rdbuf();
     const auto failures = boost::json::parse(text.str()).as_array();
     REQUIRE(failures.size() >= 30);
     for (const auto& failure : failures) {

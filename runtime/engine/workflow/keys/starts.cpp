@@ -73,6 +73,16 @@ result<std::optional<run_spec>> key_starter::outline_offer(const start_run& requ
   return std::optional<run_spec>{};
 }
 
+namespace {
+
+void restart_quiet_period(auto& record, const workflow_ptr& definition, pending_kind kind,
+                          time_ms now) {
+  if (const auto& period = definition->workflow.quiet_period; kind == pending_kind::live)
+    record.pending->quiet_until = period ? quiet_period_end(*period, *record.pending, now) : 0;
+}
+
+} // namespace
+
 status key_starter::on(const offer_key& offer) {
   if (state_.latest_version == 0)
     return unit{};
@@ -116,8 +126,7 @@ status key_starter::on(const offer_key& offer) {
   if (is_missed && !record.pending && offer.event_time < record.launch_time && !is_unread)
     return unit{};
   store_offer(record, offer.start, kind);
-  if (const auto& period = definition->workflow.quiet_period; kind == pending_kind::live)
-    record.pending->quiet_until = period ? quiet_period_end(*period, *record.pending, ctx_.now) : 0;
+  restart_quiet_period(record, definition, kind, ctx_.now);
   return start_key(record);
 }
 
