@@ -8,6 +8,7 @@ from harness import Node
 from mariadb_harness import Mariadb, lazy_certificates
 from minio_harness import Minio
 from postgres_harness import Postgres
+from scratch import delete_scratch  # noqa: F401
 from skips import pytest_make_collect_report, pytest_runtest_makereport  # noqa: F401
 from spark_harness import Standalone
 from warehouse_clients import ClickhouseClient
@@ -59,7 +60,7 @@ def spark(tmp_path_factory):
 
 @pytest.fixture(scope="session")
 def minio(tmp_path_factory):
-    started = Minio(tmp_path_factory.mktemp("minio"))
+    started = Minio(tmp_path_factory.mktemp("session-minio"))
     yield started
     started.stop()
 

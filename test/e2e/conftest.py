@@ -5,6 +5,7 @@ import subprocess
 import pytest
 from harness import BIN, ROOT, Cluster, Node
 from minio_harness import Minio
+from scratch import delete_scratch  # noqa: F401
 from service_harness import build_example
 from skips import not_applicable, pytest_make_collect_report, pytest_runtest_makereport  # noqa: F401
 
@@ -64,7 +65,7 @@ def minio(tmp_path_factory):
 @pytest.fixture(scope="session")
 def example_service(tmp_path_factory):
     """The program of examples/service, built against the installed library."""
-    return build_example(tmp_path_factory.mktemp("example"))
+    return build_example(tmp_path_factory.mktemp("session-example"))
 
 
 @pytest.fixture(scope="session")
@@ -73,6 +74,6 @@ def packages(tmp_path_factory):
     cache = BIN.parent / "CMakeCache.txt"
     if not cache.exists() or "TUTTI_SANITIZE:STRING=\n" not in cache.read_text():
         not_applicable("needs a build tree without sanitizers")
-    directory = tmp_path_factory.mktemp("packages")
+    directory = tmp_path_factory.mktemp("session-packages")
     subprocess.run([ROOT / "tools/package", "--from", BIN.parent, "--out", directory], check=True)
     return directory

@@ -5,6 +5,7 @@ import sys
 import pytest
 from harness import BIN
 from projects import project_fixture  # noqa: F401
+from scratch import delete_scratch  # noqa: F401
 from skips import pytest_make_collect_report, pytest_runtest_makereport  # noqa: F401
 
 from tutti.testing import Node
