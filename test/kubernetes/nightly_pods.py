@@ -175,13 +175,12 @@ def test_a_pod_that_does_not_fit_needs_attention(pod_node, space, pod, cause):
     eventually(lambda: cause in str(node.get("/attention")))
 
 
-def test_a_missing_config_map_is_named_and_not_retried(pod_node, space):
+def test_a_missing_config_map_is_named(pod_node, space):
     spec = {"volumes": [{"name": "settings", "configMap": {"name": "absent-settings"}}],
             "containers": [{"volumeMounts": [{"name": "settings", "mountPath": "/settings"}]}]}
-    run = Run(pod_node("--kubernetes-start-timeout", "45s"), pod_job("true", pod={"pod": {"spec": spec}}, retry=ONE_RETRY))
+    run = Run(pod_node(), pod_job("true", pod={"pod": {"spec": spec}}))
     eventually(lambda: space.api.ok("GET", f"{space.path}/events?fieldSelector=reason=FailedMount")["items"])
     eventually(lambda: "absent-settings" in str(run.why()["message"]))
-    assert result_of(run)[0] == "FATALLY_FAILED"
 
 
 def test_a_role_without_events_loses_only_the_cause(pod_node, space):

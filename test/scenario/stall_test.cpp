@@ -60,8 +60,6 @@ public:
     return sum.stall_ages_ms.at("pod_pending") / 1000;
   }
 
-  const std::string& job_uuid() const { return uuid_; }
-
   std::string missing_node;
 
 protected:
@@ -140,24 +138,6 @@ TEST_CASE("the schedule timeout fails a step without retries, unless its pod is 
     CHECK(w.run() == (is_scheduled ? "IN_PROGRESS" : "FAILED"));
     CHECK(w.attention().ends_with("schedule-timeout: Insufficient memory") == !is_scheduled);
   }
-}
-
-TEST_CASE("the start timeout is not retried if the pod lacks a ConfigMap or Secret of the user") {
-  const auto result_of_wait = [](stall_world& w, const std::string& cause) {
-    w.report_wait(cause, true);
-    w.pass(901);
-    return w.run();
-  };
-  for (const auto& [cause, status] :
-       {std::pair{R"(FailedMount: configmap "a" not found)", "FAILED"},
-        std::pair{"CreateContainerConfigError: couldn't find key k in Secret jobs/a", "FAILED"},
-        std::pair{"FailedMount: failed to sync configmap cache", "IN_PROGRESS"},
-        std::pair{R"(ErrImagePull: image "a" not found)", "IN_PROGRESS"}}) {
-    stall_world w{job_in_pod};
-    CHECK(result_of_wait(w, cause) == status);
-  }
-  stall_world own{job_in_pod};
-  CHECK(result_of_wait(own, "secret \"a-" + own.job_uuid() + "\" not found") == "IN_PROGRESS");
 }
 
 TEST_CASE("memory in millibytes is rejected where no pod can run with it") {

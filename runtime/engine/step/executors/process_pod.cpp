@@ -34,16 +34,6 @@ std::string pod_start_timeout_text(const executor_pod_state& pod) {
   return pod.message.empty() ? text : text + ": " + pod.message;
 }
 
-/// The kubelet reports this only as text. The next attempt would get a new Secret of its own.
-bool lacks_configuration(const executor_pod_state& pod) {
-  const auto has = [&](std::string_view part) {
-    return pod.message.find(part) != std::string::npos;
-  };
-  const auto lacks_object = (has("configmap \"") || has("secret \"")) && has("\" not found");
-  return (lacks_object || has("couldn't find key") || has("references non-existent"))
-         && !has(pod.job_uuid);
-}
-
 } // namespace
 
 status process_executor::plan_pod(const std::string& job_uuid) {
@@ -169,10 +159,9 @@ void process_executor::on_pod_progress(const pod_update& update) {
 }
 
 void process_executor::on_pod_start_timeout() {
-  // Another pod may get a better node, but would wait for the same capacity or ConfigMap.
+  // Another pod may get a better node, but would wait for the same capacity.
   fail_unstarted_pod(pod_start_timeout_text(*process_.pod), failure_reason::start_failed,
-                     process_.pod->stage >= pod_stage::scheduled
-                       && !lacks_configuration(*process_.pod));
+                     process_.pod->stage >= pod_stage::scheduled);
 }
 
 void process_executor::fail_unstarted_pod(const std::string& why, std::string_view reason,
