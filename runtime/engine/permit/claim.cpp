@@ -14,6 +14,10 @@ namespace tutti::engine {
 
 namespace {
 
+bool is_declared_rate(const wanted_tag& tag) {
+  return tag.limit && is_rate_tag(tag.name);
+}
+
 void confirm_claim_part(const attempt_name& who, claim_part& part, outcome& out) {
   if (std::exchange(part.is_provisional, false))
     send(out, part.owner, settle_permits{who, settle_mode::confirm});
@@ -142,7 +146,7 @@ void claim_driver::ask(claim_part& part) {
   auto& terms = request.terms;
   terms.serial = claim_.serial = ++memory_.state.serial;
   // A rate counts from the confirmation, so that a delayed grant cannot bunch starts.
-  terms.is_last = std::ranges::none_of(part.tags, is_rate_tag, &wanted_tag::name);
+  terms.is_last = std::ranges::none_of(part.tags, is_declared_rate);
   terms.may_reserve = true;
   for (const auto& other : claim_.parts) {
     if (&other == &part)
@@ -167,7 +171,7 @@ void claim_driver::start() {
   notify_step();
   for (auto& part : claim_.parts) {
     // A failover can delay the step, so a rate waits for its first `return_permits`.
-    if (std::ranges::none_of(part.tags, is_rate_tag, &wanted_tag::name))
+    if (std::ranges::none_of(part.tags, is_declared_rate))
       confirm_claim_part(claim_.request.who, part, out_);
     mark(part, 0);
   }

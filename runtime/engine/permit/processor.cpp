@@ -339,19 +339,21 @@ private:
       put_off({*contended});
   }
 
+  bool is_rate(const std::string& name) { return is_rate_tag(name) && tag(name).now.brought; }
+
   void confirm(known_request& x) {
     auto& holder = *x.now;
     invariant(holder.is_provisional, "only a provisional grant is confirmed");
     for (const auto& name : holder.tags) {
       tag(name).has_start = true;
-      if (is_rate_tag(name)) {
+      if (is_rate(name)) {
         release(name, holder);
         record_start(name);
       } else {
         end_provisional(name, holder);
       }
     }
-    std::erase_if(holder.tags, is_rate_tag);
+    std::erase_if(holder.tags, [this](const auto& name) { return is_rate(name); });
     holder.is_provisional = false;
     x.changed = true;
   }
@@ -531,7 +533,7 @@ private:
     }
     std::vector<std::string> kept;
     for (auto& name : x.now->tags)
-      if (has(tags, name) && !is_rate_tag(name))
+      if (has(tags, name) && !is_rate(name))
         release(name, *x.now);
       else
         kept.push_back(name);

@@ -60,7 +60,8 @@ result<bool> is_limited_tag(const row_reader& shard, std::string_view tag) {
 
 bool is_among_tags(const std::string& tag, const std::vector<std::string>& names) {
   const auto limit = parse_declared_tag(tag);
-  return std::ranges::count(names, limit ? declared_tag_name({}, {.name = limit->name}) : tag) > 0;
+  return std::ranges::count(names, tag) > 0
+         || (limit && std::ranges::count(names, declared_tag_name({}, {.name = limit->name})) > 0);
 }
 
 } // namespace tutti::engine

@@ -8,7 +8,8 @@
 #include <vector>
 
 /// What the name of a tag implies. A limit in a definition is the tag
-/// `[PROJECT.]tutti:limit:NAME[:KEY]`, or `tutti:rate:` for its starts per minute.
+/// `[PROJECT.]tutti:limit:NAME[:KEY]`, or `tutti:rate:` for its starts per minute. A tag with
+/// such a name is an ordinary one unless a step brings its limit.
 namespace tutti::engine {
 
 struct declared_tag {

@@ -80,8 +80,6 @@ status require_tag_right(const step_memory& mem, const engine_options& options,
                          const std::string& tag) {
   if (tag.starts_with(project_tag_prefix))
     return error{ec::forbidden, "it is reserved for the slots of a project"};
-  if (!tag.starts_with(own_prefix) && parse_declared_tag(tag))
-    return error{ec::forbidden, "it is reserved for the setting limits"};
   const auto wanted = access::tag_right(tag);
   if (!wanted || wanted->on != access::resource::connection || !options.checks_rights())
     return unit{};

@@ -96,7 +96,7 @@ std::string limit_text(const permit_wait& wait) {
   const auto& tag = wait.tag;
   const auto limit = wait.use.limit().value_or(0);
   const auto most = "at most " + steps(limit, "step", "steps");
-  if (const auto declared = parse_declared_tag(tag))
+  if (const auto declared = parse_declared_tag(tag); declared && wait.use.brought)
     return "the limit [" + declared->name + "] allows " + most
            + (declared->is_rate ? " to start per minute" : " at a time")
            + (declared->key ? " for the key [" + *declared->key + "]" : "")
@@ -116,6 +116,7 @@ struct tag_page {
   std::string begin{}; ///< both are keys without their table
   std::string end = "\xff";
   std::map<std::string, tag_use, std::less<>> tags{};
+  std::int64_t holders_left = 1'000'000; ///< as many as the metrics count
 
   /// Null if the tag is beyond the page.
   tag_use* entry(std::string_view tag) {
@@ -136,20 +137,16 @@ struct tag_page {
     });
   }
 
-  /// Counts the running steps of tags without a limit, up to a bound for each tag and shard.
+  /// Counts the running steps of tags without a limit.
   status add_uncounted(const row_reader& shard) {
-    constexpr std::int64_t holders_max = 2000;
     const auto table = rows::table(rows::table_named("uncounted_holders")).first;
     for (auto next = table + begin; !next.empty() && next < table + end;) {
-      const tag_use* previous = nullptr;
-      std::int64_t count = 0;
       const auto add = [&](std::string_view key, const uncounted_holder& holder) {
         auto* listed = entry(rows::first_text(key));
-        count = std::exchange(previous, listed) == listed ? count + 1 : 0;
-        if (listed && (listed->limit() || count == holders_max))
-          next = rows::uncounted_holders(rows::first_text(key)).second;
-        else if (listed)
+        if (listed && !listed->limit())
           listed->used += holder.weight;
+        if (listed && (listed->limit() || --holders_left < 0))
+          next = rows::uncounted_holders(rows::first_text(key)).second;
         return listed && next.empty();
       };
       TUTTI_TRY(scan_rows<uncounted_holder>(shard, std::exchange(next, {}), table + end, add));

@@ -1,3 +1,4 @@
+#include "runtime/engine/permit/claim.hpp"
 #include "test/scenario/keys/keyed_world.hpp"
 
 using namespace tutti;
@@ -95,6 +96,20 @@ TEST_CASE("a limit still applies to steps that have all waited for another tag")
   }
 }
 
+TEST_CASE("a tag that is named like a declared limit stays an ordinary tag") {
+  for (const auto* name : {"tutti:rate:crm", "tutti:limit:crm:1"}) {
+    limited_world w;
+    w.limit(name, 1);
+    w.limit("gate", 9);
+    w.push_keys("11", fmt::format("tags: ['{}', gate]", name));
+    w.start();
+    w.pass(61);
+    CHECK(w.reason("b").starts_with("at most 1 step with tag"));
+    w.done("a");
+    CHECK(w.steps() == "a#1 SUCCEEDED, b#1 STARTING");
+  }
+}
+
 TEST_CASE("a step whose key is no parameter fails") {
   limited_world w;
   w.push_keys("1", "limits: {name: crm, key: missing, concurrency: 1}");
@@ -146,4 +161,16 @@ TEST_CASE("each key waits for its own quiet period, up to max_wait") {
   }
   w.pass(600);
   CHECK(w.instances() == 2);
+}
+
+TEST_CASE("the list of tags counts thousands of steps of a tag without a limit") {
+  outcome started;
+  for (auto instance = 1; instance <= 2500; ++instance)
+    write_uncounted({{step_entity("wf", instance, 1, "a"), 1}, {{"t", std::nullopt}}, {}}, false,
+                    started);
+  test::map_rows shard;
+  for (const auto& row : started.rows)
+    shard.items[row.key] = row.value.value();
+  const shard_reader from{.rows = [&](shard_no) -> const row_reader& { return shard; }};
+  CHECK(views::tags_in_use(from, 1, {}, {}).value().at("elements").at(0).at("running") == 2500);
 }
