@@ -1,5 +1,6 @@
 #include "config/options/s3_location.hpp"
 
+#include "config/options/nearest.hpp"
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/text.hpp"
 
@@ -43,10 +44,40 @@ error keys_in_location() {
                      "shown; name a file with ?credentials-file=FILE");
 }
 
+bool names_s3_key(std::string_view name) {
+  return std::ranges::any_of(std::array{"secret", "access", "token", "password"}, [&](auto word) {
+    return lower(name).find(word) != std::string::npos;
+  });
+}
+
+/// Includes typing errors and the spellings of other tools, so that they are rejected.
+bool resembles_location_setting(const std::string& pair) {
+  const auto name = lower(pair.substr(0, pair.find('=')));
+  if (name.size() == pair.size())
+    return std::ranges::count(location_settings, name, &location_setting::name) > 0;
+  return names_s3_key(name) || std::ranges::any_of(location_settings, [&](const auto& one) {
+           return name.find(one.name) != std::string::npos
+                  || (name.size() > 3 && one.name.starts_with(name))
+                  || edit_distance(name, one.name) <= 2;
+         });
+}
+
+/// A prefix may contain a question mark, so only what follows shows whether settings start there.
+std::size_t find_location_query(std::string_view url) {
+  const auto mark = url.find('?');
+  if (!url.starts_with(s3_scheme) || mark == std::string_view::npos)
+    return std::string_view::npos;
+  const auto follows_bucket = mark < url.find('/', s3_scheme.size());
+  return follows_bucket
+             || std::ranges::any_of(split_list(url.substr(mark + 1), '&'),
+                                    resembles_location_setting)
+           ? mark
+           : std::string_view::npos;
+}
+
 error unknown_location_setting(const std::string& name) {
-  for (const auto* word : {"secret", "access", "token", "password"})
-    if (lower(name).find(word) != std::string::npos)
-      return keys_in_location();
+  if (names_s3_key(name))
+    return keys_in_location();
   std::array<std::string_view, location_settings.size()> names;
   std::ranges::transform(location_settings, names.begin(), &location_setting::name);
   return bad_request(
@@ -136,7 +167,9 @@ status validate_location(const s3_location& location, const location_query& quer
 
 result<s3_location> parse_s3_location(std::string_view url, const s3_options& defaults) {
   TUTTI_TRY(validate_s3(defaults));
-  const auto base = without_s3_settings(url);
+  auto base = without_s3_settings(url);
+  if (url.ends_with('?') && find_location_query(url) != std::string_view::npos)
+    base.pop_back();
   const auto parts = is_s3_url(base) ? split_list(base.substr(s3_scheme.size()), '/')
                                      : std::vector<std::string>{};
   const auto is_relative = [](const std::string& part) { return part == "." || part == ".."; };
@@ -161,16 +194,9 @@ result<s3_location> parse_s3_location(std::string_view url, const s3_options& de
 }
 
 std::string without_s3_settings(std::string_view location) {
-  const auto mark = location.find('?');
-  if (!location.starts_with(s3_scheme) || mark == std::string_view::npos)
-    return std::string{location};
-  // A prefix may contain a question mark.
-  const auto rest = location.substr(mark + 1);
-  const auto has_settings = rest.find('=') != std::string_view::npos
-                            || std::ranges::any_of(location_settings, [&](const auto& one) {
-                                 return rest.starts_with(one.name);
-                               });
-  return std::string{has_settings ? location.substr(0, mark) : location};
+  // A final question mark keeps all that precedes it in the prefix.
+  return std::string{location.ends_with('?') ? location
+                                             : location.substr(0, find_location_query(location))};
 }
 
 bool is_s3_name(std::string_view name) {

@@ -3,6 +3,7 @@
 #include "actors/executors/blobs/identity_services.hpp"
 #include "actors/executors/http/http_client.hpp"
 #include "runtime/base/list_text.hpp"
+#include "runtime/base/log.hpp"
 #include "runtime/base/text.hpp"
 
 #include <fmt/format.h>
@@ -125,6 +126,10 @@ result<s3_credentials> read_s3_credentials(const std::string& file, const std::s
 
 result<s3_settings> s3_settings_of(const config::s3_location& location,
                                    const variable_reader& variables) {
+  if (location.prefix.find('=', location.prefix.find('?')) != std::string::npos)
+    log::warning("s3-query-in-prefix",
+                 {{"bucket", location.bucket},
+                  {"why", "the text after ? sets nothing, and is part of the prefix"}});
   s3_settings settings{
     .region = first_setting(location.s3_region, {"AWS_REGION", "AWS_DEFAULT_REGION"}, variables),
     .route = {.ca_file = location.s3_ca_file},

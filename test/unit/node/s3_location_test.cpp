@@ -34,7 +34,15 @@ TEST_CASE("the settings of an S3 location override the options") {
             .value()
             .bucket_url
           == one.second);
-  CHECK(config::parse_s3_location("s3://b/a=1/why?/100%", {}).value().prefix == "a=1/why?/100%/");
+}
+
+TEST_CASE("a question mark without a setting is part of the prefix") {
+  for (const std::string prefix : {"a=1/why?/100%", "why?", "p?v=2&team=a", "p?regional"})
+    CHECK(config::parse_s3_location("s3://b/" + prefix, {}).value().prefix == prefix + "/");
+  CHECK(config::parse_s3_location("s3://b/p?region=r?", {}).value().prefix == "p?region=r/");
+  for (const std::string query :
+       {"regoin=r", "AWS_REGION=r", "credentials=f", "v=2&region=r", "secretKey=k"})
+    CHECK_FALSE(config::parse_s3_location("s3://b/p?" + query, {}));
 }
 
 TEST_CASE("an S3 location inherits no details of another kind of credentials or encryption") {
