@@ -162,8 +162,9 @@ void caretaker::forget_gone(const std::vector<cluster::shard_view>& shards,
   }
   auto works = [&](cluster::node_no node) {
     auto answer = std::find_if(seen.begin(), seen.end(), [&](auto& x) { return x.node == node; });
-    return answer != seen.end() ? answer->jobs > 0
-                                : deps_.links->agreed_silence_ms(node) <= job_lease::default_ms;
+    return answer != seen.end()
+             ? answer->jobs > 0
+             : deps_.links->agreed_silence_ms(node) <= job_lease::on_member(deps_.lease_ms);
   };
   std::vector<cluster::node_no> gone;
   {

@@ -19,6 +19,7 @@ struct caretaker_deps {
   /// Where the cluster itself does not say.
   cluster::placement_rules rules;
   std::shared_ptr<node_clock> clock;
+  std::int64_t lease_ms = 0; ///< the option executor-lease
   /// Asks the entity of the members something, and does not care for the answer.
   std::function<void(cluster::membership_command)> order;
   /// Between two looks while something is on its way, and at rest.

@@ -108,9 +108,6 @@ void node::start_pool(executor_deps& work) {
   // A store that only fails may do so for all members, and most steps do not need it.
   work.is_healthy = [this] { return !read_only() && !blobs_->rejection(); };
   work.pool.is_healthy = [this] { return can_serve_executors(*this); };
-  // Older members differ only in the default of the lease.
-  if (!::tutti::config::is_given(options_, "executor-lease"))
-    work.pool.has_older_members = [this] { return cluster_->protocol() < engine::protocol_6; };
   cluster_->wire_up(pool_, work.pool);
 }
 

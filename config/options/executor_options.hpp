@@ -18,7 +18,7 @@ struct executor_options {
   std::string executor_name{};
   /// Of a member: `IP:PORT` where executors connect; empty: none do.
   std::string executor_listen{};
-  std::int64_t executor_lease_ms = job_lease::default_ms;
+  std::int64_t executor_lease_ms = job_lease::base_ms;
   /// Of an executor: `$TUTTI_SERVER` is its relay instead of its member.
   bool step_relay = false;
   /// Of an executor: it stops the steps that outlast `drain-timeout` instead of leaving them.

@@ -167,6 +167,9 @@ std::map<std::string, std::string> profile_settings(const node_options& options)
   for (const auto& rule : all_safety_rules)
     if (is_set_by_profile(rule, options) && is_settable(option_of_rule(rule).applies_to))
       settings.emplace(rule.option, rule.production_value);
+  // It leaves a member a minute to restart. A shorter lease is not unsafe, so there is no rule.
+  if (options.profile == "production" && !is_given(options, "executor-lease"))
+    settings.emplace("executor-lease", "2m");
   return settings;
 }
 

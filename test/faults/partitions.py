@@ -291,8 +291,8 @@ def run_drill(lab: Lab) -> dict[str, Any]:
     lab.drop_packets()
     if drill.killed:
         lab.members[drill.killed - 1].kill()
-    # An executor that is cut off loses its lease after 120 s.
-    generate_load(lab, 140 if drill.is_e1_cut_off else 35)
+    # An executor that is cut off loses its lease after 60 s.
+    generate_load(lab, 80 if drill.is_e1_cut_off else 35)
     problems = check_status(lab, drill.broken_link) if drill.broken_link else []
     lab.repair()
     generate_load(lab, 6)

@@ -147,7 +147,7 @@ private:
 void start_and_interrupt(pod_world& pods) {
   pods.start_job();
   pods.run_job();
-  CHECK(pods.launches.at(0).lease_ms == job_lease::default_ms);
+  CHECK(pods.launches.at(0).lease_ms == job_lease::base_ms);
   pods.interrupt_job();
   pods.change_leader();
   pods.interrupt_job();
@@ -261,6 +261,7 @@ TEST_CASE("a stop ends the wait for the final status of a pod") {
 
 TEST_CASE("the second minute of an expired lease counts toward the backoff") {
   pod_world pods;
+  pods.options().job_lease_ms = job_lease::member_max_ms;
   pods.push("jobs: [job: {id: a, retry: {platform: 1, backoff: 90s}, type: shell, command: work, "
             "kubernetes: {image: trainer}}]\n");
   pods.start();

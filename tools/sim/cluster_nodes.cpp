@@ -152,7 +152,7 @@ void cluster_world::begin_process(sim_node& n) {
   how.forget_job = [&n](const std::string& uuid) { n.jobs->forget(uuid); };
   how.job_count = [&n] { return static_cast<std::uint64_t>(n.jobs->running().size()); };
   // The members disagree, and only the shorter lease expires during a partition.
-  how.job_lease_ms = n.number == 2 ? job_lease::default_ms : job_lease::base_ms;
+  how.job_lease_ms = n.number == 2 ? job_lease::member_max_ms : job_lease::base_ms;
   how.skip_fence = options_.skip_fence;
   n.now.emplace(n.around, n.disk, std::move(how));
   check_stored_words(n);

@@ -75,7 +75,7 @@ struct life_options {
   std::function<void(const std::string& uuid)> forget_job{};
   std::function<std::uint64_t()> job_count{};
   bool skip_fence = false;
-  std::int64_t job_lease_ms = job_lease::default_ms;
+  std::int64_t job_lease_ms = job_lease::base_ms;
   bool kubernetes = false; ///< `outside::on_work` has pods run
   actors::keeper_limits limits = keeper_limits_of(0);
 };

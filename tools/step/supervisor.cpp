@@ -3,6 +3,7 @@
 #include "actors/executors/process/job_cgroups.hpp"
 #include "actors/executors/process/process_tree.hpp"
 #include "runtime/base/failure_reasons.hpp"
+#include "runtime/base/job_lease.hpp"
 #include "tools/step/sandbox.hpp"
 #include "tools/step/sandbox_init.hpp"
 #include "tools/step/secret_files.hpp"
@@ -47,9 +48,8 @@ constexpr std::size_t read_bytes = 64 << 10;
 constexpr auto start_report_delay = 20ms;
 constexpr auto listen_delay = 1s;
 
-/// The next attempt may start after half as long again, however long this one may take to stop.
 std::chrono::milliseconds kill_time_of(std::chrono::milliseconds lease) {
-  return lease * 7 / 5;
+  return std::chrono::milliseconds{job_lease::kill_delay(lease.count())};
 }
 
 std::int64_t to_us(const timeval& time) {

@@ -71,7 +71,15 @@ std::int64_t job_agent::tick() {
       report(uuid, target);
     else if (target.phase != job_phase::waiting)
       report_log_tail(uuid, target);
-  return std::min((ack_ ? ack_->lease_ms : job_lease::base_ms) / heartbeats_per_lease,
+  auto interval_ms = (ack_ ? ack_->lease_ms : job_lease::base_ms) / heartbeats_per_lease;
+  if (ack_ && ack_->is_single_node && ack_->lease_ms >= job_lease::base_ms) {
+    // The age of the last heartbeat shortens the outage that a process survives.
+    interval_ms /= 2;
+    const auto age_ms = host_.steady_ms() - ack_->sent_ms;
+    if (age_ms > 2 * heartbeat_interval_max_ms && age_ms < job_lease::single_node_renewal_ms)
+      runner_.keep_alive();
+  }
+  return std::min(interval_ms,
                   shutting_down_ ? shutdown_heartbeat_interval_ms : heartbeat_interval_max_ms);
 }
 

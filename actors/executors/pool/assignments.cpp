@@ -189,7 +189,6 @@ void executor_pool::report_lost(assignment& job, std::string why) {
   lost.phase = engine::job_update::phase_type::lost;
   lost.time = scheduler_.wall_time();
   lost.message = std::move(why);
-  lost.is_lease_expired = now_ms_ - job.since_ms > deps_.lease_ms;
   lost.logs = std::move(job.log_tail);
   job.ended = true;
   scheduler_.update_step(job.order->step, lost);

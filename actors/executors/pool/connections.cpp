@@ -87,12 +87,12 @@ void executor_pool::on_heartbeat(std::uint64_t link, pool::heartbeat beat) {
   beat.info.node = deps_.node;
   beat.info.link = link;
   beat.info.address = from.connection.address;
-  const auto lease_ms = job_lease::granted(deps_.lease_ms, deps_.has_older_members());
   const pool::heartbeat_ack ack{.sent_ms = beat.sent_ms,
-                                .lease_ms = lease_ms,
+                                .lease_ms = deps_.lease_ms,
                                 .login_required = deps_.login_required && deps_.login_required(),
                                 .may_exit = beat.info.draining && !slots_.has_grants(ref.id),
-                                .is_member_unhealthy = deps_.is_healthy && !deps_.is_healthy()};
+                                .is_member_unhealthy = deps_.is_healthy && !deps_.is_healthy(),
+                                .is_single_node = !deps_.send};
   const auto grant = std::exchange(beat.info.pod_grant, {});
   beat.info.is_pod = !grant.empty();
   const auto is_idle_pod = beat.info.is_pod && beat.jobs.empty();

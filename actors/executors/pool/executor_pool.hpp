@@ -23,8 +23,7 @@ struct pool_deps {
   /// Whether the node listens for executors, so that jobs wait for one.
   bool expects_executors = false;
   /// The jobs of an executor that is silent for this long are lost.
-  std::int64_t lease_ms = job_lease::default_ms;
-  std::function<bool()> has_older_members = [] { return false; };
+  std::int64_t lease_ms = job_lease::base_ms;
   /// To a member; 0 = to all others. Null on a single node, as is the next.
   std::function<void(jobs::node_no, std::string_view payload)> send{};
   /// The member that leads the step; 0 if that is this one, or is not known.

@@ -83,6 +83,7 @@ cluster_part::cluster_part(cluster_seat seat, const config::node_options& option
   // New shards are small; the courier carries a few at a time in any case.
   care.rules.fills_max = fills_max;
   care.clock = host_;
+  care.lease_ms = options.executor_lease_ms;
   care.order = [this](cluster::membership_command what) {
     ask(std::move(what), [](const result<engine::answer>& x) {
       if (!x)

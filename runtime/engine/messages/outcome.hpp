@@ -481,7 +481,7 @@ struct engine_options : workflow_limits {
   std::string environment = "test";
   /// False if this node has no process slots.
   bool runs_steps = true;
-  std::int64_t job_lease_ms = job_lease::default_ms;
+  std::int64_t job_lease_ms = job_lease::base_ms;
   std::string cluster_name = "tutti"; ///< the namespace of OpenLineage jobs
   /// Whether pods can be ordered; without, notebooks run as local processes.
   bool kubernetes = false;

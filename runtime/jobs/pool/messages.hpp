@@ -236,13 +236,15 @@ struct heartbeat_ack {
   bool login_required = false;
   bool may_exit = false;            ///< it is draining, and no job is on its way to it
   bool is_member_unhealthy = false; ///< the executor should move to another member if it can
+  bool is_single_node = false;
 
   template <class Self = heartbeat_ack>
   static constexpr auto fields() {
     return field_list(field(1, "sent_ms", &Self::sent_ms), field(2, "lease_ms", &Self::lease_ms),
                       field(3, "login_required", &Self::login_required),
                       field(4, "may_exit", &Self::may_exit),
-                      field(590, "is_member_unhealthy", &Self::is_member_unhealthy));
+                      field(590, "is_member_unhealthy", &Self::is_member_unhealthy),
+                      field(1150, "is_single_node", &Self::is_single_node));
   }
 };
 

@@ -19,7 +19,7 @@ namespace {
 using phase = engine::job_update::phase_type;
 using jobs::pool::decode_frame;
 
-constexpr std::int64_t simulated_lease_ms = job_lease::default_ms;
+constexpr std::int64_t simulated_lease_ms = job_lease::base_ms;
 constexpr std::uint64_t slots = 2;
 constexpr std::int64_t cpu_millis = 2000;
 const gpu_numbers machine_gpus{3, 7};
@@ -48,6 +48,7 @@ struct world {
   std::uint64_t last_number = 0;
   std::size_t ended = 0;
   bool has_only_long_jobs = false;
+  bool is_single_node = false;
 
   std::size_t below(std::size_t bound) { return random() % bound; }
 
@@ -84,7 +85,9 @@ struct member final : actors::pool_scheduler {
     pool.emplace(actors::pool_deps{.node = index + 1,
                                    .expects_executors = true,
                                    .lease_ms = lease_ms,
-                                   .send = std::bind_front(&member::send, this),
+                                   .send = all.is_single_node
+                                             ? decltype(actors::pool_deps::send){}
+                                             : std::bind_front(&member::send, this),
                                    .remote_leader =
                                      [this](const engine::entity_id& step) {
                                        const auto leader = all.steps.at(step.step_id).leader;
@@ -404,7 +407,7 @@ TEST_CASE("the same holds for 15 members and 300 executors") {
 }
 
 TEST_CASE("a running job keeps its lease across a restart of its only member") {
-  world all{.random = std::mt19937_64{1}, .has_only_long_jobs = true};
+  world all{.random = std::mt19937_64{1}, .has_only_long_jobs = true, .is_single_node = true};
   auto& server = *all.members.emplace_back(std::make_unique<member>(all, 0));
   auto& executor = *all.machines.emplace_back(std::make_unique<machine>(all, 1));
   const auto& step = all.steps["a"];
@@ -419,6 +422,14 @@ TEST_CASE("a running job keeps its lease across a restart of its only member") {
     all.run_until(2 * simulated_lease_ms);
     CHECK((step.end == phase::ended));
   }
+  SUBCASE("it is killed before a node that it cannot reach gives it up") {
+    executor.had_fault = true;
+    while (!step.end)
+      all.run_next_event();
+    const auto grace_ms = job_lease::grace_period(simulated_lease_ms);
+    CHECK(step.alive_until_ms - grace_ms + job_lease::kill_delay(grace_ms) < all.now);
+    CHECK(all.now < 75'000);
+  }
   SUBCASE("a shorter lease does not give it up while it runs") {
     executor.had_fault = true;
     server.start(5000);
@@ -426,12 +437,6 @@ TEST_CASE("a running job keeps its lease across a restart of its only member") {
     all.run_until(2 * simulated_lease_ms);
     CHECK((step.end == phase::lost));
   }
-}
-
-TEST_CASE("no process outlives the lease that a leader of protocol 5 waits for") {
-  CHECK(job_lease::on_member(0) == 60'000);
-  CHECK(job_lease::on_executor(0, job_lease::granted(job_lease::default_ms, true)) == 60'000);
-  CHECK(job_lease::on_executor(0, job_lease::granted(300'000, true)) == 300'000);
 }
 
 TEST_CASE("all members follow an executor that has moved, before its old connection times out") {

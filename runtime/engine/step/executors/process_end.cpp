@@ -20,10 +20,10 @@ bool ended_in_time(const job_update& x, std::int64_t timeout_ms) {
          && x.time - x.start_time < timeout_ms;
 }
 
-/// The second minute of a lease counts toward the backoff, so that it does not delay the retry.
+/// The second minute of a member's lease counts toward the backoff, and does not delay the retry.
 std::optional<std::int64_t> backoff_after_lease(const step_state& state) {
   const auto backoff_ms = next_retry_delay_ms(state.retry, model::step_status::platform_failed);
-  if (!backoff_ms || (state.executor && state.job_lease_ms != job_lease::default_ms))
+  if (!backoff_ms)
     return std::nullopt;
   const auto waited_ms = job_lease::on_member(state.job_lease_ms) - job_lease::base_ms;
   return *backoff_ms - std::min(*backoff_ms, waited_ms);
