@@ -4,9 +4,9 @@ import {
   createRouter,
   type RouteComponent,
 } from '@tanstack/react-router';
-import { withEnvironmentGuard } from './frame/environmentGuard';
 import { Frame } from './frame/Frame';
 import { lazyPage } from './frame/lazyPage';
+import { withScopeGuard } from './frame/scopeGuard';
 import { queryString } from './lib/links';
 import { browserHistory, segmentsOf } from './lib/url';
 import { Page } from './frame/Page';
@@ -37,7 +37,7 @@ function page(path: string, component: RouteComponent, readAhead?: typeof readRu
   return createRoute({
     getParentRoute: () => root,
     path,
-    component: withEnvironmentGuard(component),
+    component: withScopeGuard(component),
     beforeLoad: ({ search }) => {
       // Most pages lead to a run. Only the first screen leaves that code out, to stay small.
       if (path !== '/' && !readLoadedRunAhead) loadRunRoute().catch(() => undefined);
@@ -117,7 +117,7 @@ export const router = createRouter({
   parseSearch: (text) => Object.fromEntries(new URLSearchParams(text)),
   stringifySearch: queryString,
   defaultNotFoundComponent: () => (
-    <Page crumbs={[{ label: 'Not found' }]} cli="tutti ps">
+    <Page crumbs={[{ label: 'Not found' }]}>
       <h1>Not found</h1>
       <Empty title="Page not found">
         <a href="/">Go home</a>
@@ -125,7 +125,7 @@ export const router = createRouter({
     </Page>
   ),
   defaultErrorComponent: ({ error }) => (
-    <Page crumbs={[{ label: 'Error' }]} cli="tutti ps">
+    <Page crumbs={[{ label: 'Error' }]}>
       <h1>This page cannot be shown</h1>
       <ErrorNote error={error} retry={() => location.reload()} />
     </Page>

@@ -1,4 +1,6 @@
+import { ENVIRONMENT } from '../lib/scope';
 import type { Input, Method, QueryOf, Result, Route } from './routes';
+import { scopedQuery, withPlainNames } from './scoping';
 import type { Caller, MaestroError, Problem } from './types';
 import { warn } from '../lib/feedback';
 import { isRecord, parseJson, toJson } from '../lib/json';
@@ -67,6 +69,8 @@ interface Options {
   body?: unknown;
   signal?: AbortSignal;
   token?: string;
+  /** Leaves the selected environment, as a promotion must. */
+  inProduction?: boolean;
 }
 
 let isPlanning = false;
@@ -97,15 +101,15 @@ function showWarnings(result: unknown) {
 export async function send(
   method: string,
   route: string,
-  { query, body, signal, token }: Options = {},
+  { query, body, signal, token, inProduction }: Options = {},
 ): Promise<unknown> {
   if (query?.expected_version !== undefined && !(await supportsPlans())) {
     query = { ...query, expected_version: undefined, expected_modify_time: undefined };
     warn(['The cluster is being upgraded, so it cannot check for changes by other users.']);
   }
   const headers = new Headers({ Accept: 'application/json, application/problem+json, */*' });
-  if (query?.env) headers.set('Tutti-Environment', encodeURI(String(query.env)));
-  query = { ...query, env: undefined };
+  if (ENVIRONMENT && !inProduction) headers.set('Tutti-Environment', ENVIRONMENT);
+  if (method === 'GET') query = scopedQuery(route, query);
   if (token) headers.set('Authorization', `Bearer ${token}`);
   else if (method !== 'GET' && !account.get()) {
     // Headers hold bytes, so the name goes as its UTF-8.
@@ -128,9 +132,9 @@ export async function send(
   const text = await response.text();
   const json = text && response.headers.get('Content-Type')?.includes('json');
   if (response.status === 401) signedOut.set(true);
-  if (!response.ok) throw new ApiError(response.status, json ? (parseJson(text) as ErrorBody) : {});
+  const result = json ? withPlainNames(parseJson(text)) : text || null;
+  if (!response.ok) throw new ApiError(response.status, json ? (result as ErrorBody) : {});
   noteAge(Number(response.headers.get('Age')));
-  const result = json ? parseJson(text) : text || null;
   if (isChange(method, route, query)) showWarnings(result);
   return result;
 }
@@ -141,7 +145,7 @@ type Arguments<T> = object extends T ? [options?: T] : [options: T];
 export function request<M extends Method, R extends Route<M>>(
   method: M,
   route: R,
-  ...[options]: Arguments<NoInfer<Input<R, M>> & Pick<Options, 'signal' | 'token'>>
+  ...[options]: Arguments<NoInfer<Input<R, M>> & Pick<Options, 'signal' | 'token' | 'inProduction'>>
 ) {
   return send(method, route, options as Options) as Promise<Result<R, M>>;
 }

@@ -1,6 +1,7 @@
 import type { Query } from '@tanstack/react-query';
 import { useEffect, useEffectEvent, useSyncExternalStore } from 'react';
 import type { Route } from './routes';
+import { withPlainNames } from './scoping';
 import type { RunRef } from './types';
 import { createStore, useStore } from '../lib/store';
 import { apiUrl, isForbidden, lostSince, staleSince } from './client';
@@ -37,7 +38,7 @@ function connect(route: Route, names: string[], handle: (name: string, data?: un
     clearTimeout(timer);
     timer = setTimeout(lose, SILENCE_MAX_MS);
     if (type === 'end') close();
-    handle(type, data && JSON.parse(data));
+    handle(type, data && withPlainNames(JSON.parse(data)));
   };
   const open = () => {
     source = new EventSource(apiUrl(route));

@@ -1,4 +1,5 @@
 import {
+  keepPreviousData,
   QueryClient,
   queryOptions,
   skipToken,
@@ -9,6 +10,7 @@ import {
   type UseQueryResult,
 } from '@tanstack/react-query';
 import { useEffect, useRef } from 'react';
+import { STORED_PREFIX } from '../lib/scope';
 import type { QueryOf, Result, Route } from './routes';
 import { createStore, useStore } from '../lib/store';
 import { get, isForbidden } from './client';
@@ -97,20 +99,15 @@ interface Options<R extends Route> {
   freshMs?: number;
 }
 
+const workflowIn = (route: string) =>
+  /^\/workflows\/(?!maestro_|steps\/)([^/]+)/.exec(route)?.[1]?.replace(STORED_PREFIX, '');
+
 export const apiQuery = <R extends Route>(route: R, { query, live }: NoInfer<Options<R>> = {}) =>
   queryOptions({
     queryKey: [route, query],
     queryFn: ({ signal }) => get(route, query, signal),
-    meta: { live: live ?? /^\/workflows\/(?!maestro_|steps\/)([^/]+)/.exec(route)?.[1] ?? true },
+    meta: { live: live ?? workflowIn(route) ?? true },
   });
-
-const envOf = (query: unknown) => (query as { env?: string } | undefined)?.env;
-
-/** A placeholder for keys that end with their query. Rows of another environment would act on it. */
-export const keepInEnvironment =
-  (query: unknown) =>
-  <T>(data: T | undefined, previous?: { queryKey: QueryKey }) =>
-    envOf(previous?.queryKey.at(-1)) === envOf(query) ? data : undefined;
 
 /** Reads a route and keeps the answer current. Without a route it reads nothing. */
 export function useApi<R extends Route>(
@@ -126,6 +123,6 @@ export function useApi<R extends Route>(
     meta: query?.meta,
     staleTime: options.freshMs,
     refetchInterval: ({ state }) => !isPaused && !isForbidden(state.error) && options.everyMs,
-    placeholderData: options.keep ? keepInEnvironment(options.query) : undefined,
+    placeholderData: options.keep ? keepPreviousData : undefined,
   });
 }

@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
-import { get } from './client';
-import type { Result } from './routes';
+import { ENVIRONMENT } from '../lib/scope';
+import { get, request } from './client';
+import { segment, type Result } from './routes';
 import type { WorkflowOverviewResponse } from './types';
 
 // Secrets and connections: lists that are sorted by name and filtered by a prefix.
@@ -9,20 +10,33 @@ type RecordRoute = '/secrets' | '/connections';
 
 const PAGES_MAX = 10;
 
-/** The first 2,000 records of an environment, or else of production, for a form to choose from. */
-export const useRecords = <R extends RecordRoute>(route: R, env?: string) =>
+/** The connections that the class of the environment provides, under the names that steps use. */
+async function classConnections(signal: AbortSignal) {
+  const environment = await get(`/environments/${segment(ENVIRONMENT)}`, {}, signal);
+  const found = Object.entries(environment.class?.connections ?? {}).map(async ([name, prefix]) => {
+    const options = { query: { prefix, first: 1 }, signal, inProduction: true };
+    const [shared] = (await request('GET', '/connections', options)).elements;
+    return shared?.name === prefix ? [{ ...shared, name }] : [];
+  });
+  return (await Promise.all(found)).flat();
+}
+
+/** The first 2,000 records, for a form to choose from. */
+export const useRecords = <R extends RecordRoute>(route: R) =>
   useQuery({
-    queryKey: [route, 'all', env],
+    queryKey: [route, 'all'],
     queryFn: async ({ signal }) => {
       const records: Result<R>['elements'][number][] = [];
       let cursor: string | null | undefined;
       for (let i = 0; i < PAGES_MAX; i++) {
-        const query = { env, production: !env || undefined, first: 200, cursor };
+        const query = { first: 200, cursor };
         const page = await get<RecordRoute>(route, query, signal);
         records.push(...page.elements);
         if (!page.page_info.has_next_page) break;
         cursor = page.page_info.end_cursor;
       }
+      if (ENVIRONMENT && route === '/connections')
+        records.push(...(await classConnections(signal)));
       return records;
     },
   });

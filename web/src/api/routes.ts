@@ -1,3 +1,4 @@
+import { storedName } from '../lib/scope';
 import type { Paged, paths, RunRef } from './types';
 
 /**
@@ -8,7 +9,8 @@ export const segment = (value: string | number) => encodeURIComponent(value) as 
 
 type InstanceRef = Omit<RunRef, 'workflow_run_id'>;
 
-export const workflowPath = (id: string) => `/workflows/${segment(id)}` as const;
+/** Has the stored ID, because downloads and event streams cannot send the header of the environment. */
+export const workflowPath = (id: string) => `/workflows/${segment(storedName(id))}` as const;
 export const versionPath = (id: string, version: string | number) =>
   `${workflowPath(id)}/versions/${segment(version)}` as const;
 export const instancePath = (run: InstanceRef) =>

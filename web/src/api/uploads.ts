@@ -1,5 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex } from '@noble/hashes/utils.js';
+import { storedName } from '../lib/scope';
 import { newRequestId, request } from './client';
 import { segment, workflowPath } from './routes';
 import type { BlobUpload } from './types';
@@ -42,5 +43,5 @@ export async function uploadFile(workflow: string, file: File) {
   const stored = await uploadBlob(workflow, 'uploads', { name: file.name, bytes, digest });
   // A caller with only the role `run` may send nothing but plain words.
   const name = file.name.replace(/[^\w.,:@+\P{ASCII}-]|\.(?=\.)/gu, '_');
-  return `upload:${stored.workflow_id}/${digest}/${name}`;
+  return `upload:${storedName(stored.workflow_id ?? workflow)}/${digest}/${name}`;
 }

@@ -6,13 +6,14 @@ import { useCommands } from '../lib/commands';
 import { copy } from '../lib/feedback';
 import { plural } from '../lib/format';
 import type { Crumb } from '../lib/links';
+import { ENVIRONMENT } from '../lib/scope';
 import { toggleTheme } from '../lib/settings';
 import { useStore } from '../lib/store';
-import { EnvironmentSwitch } from './EnvironmentSwitch';
 import { helpTopic } from './help';
 import { Icon } from './Icon';
 import { Notices } from './Notices';
 import { paletteOpen } from './Palette';
+import { ScopeSwitch } from './ScopeSwitch';
 
 interface Props {
   crumbs: Crumb[];
@@ -28,19 +29,11 @@ interface Props {
 }
 
 /** The bar on top and the content below it. Each page renders one, with one `h1` in it. */
-export function Page({
-  crumbs,
-  cli,
-  help,
-  className = '',
-  live = true,
-  hasEnvironments,
-  children,
-}: Props) {
+export function Page({ crumbs, cli, help, className = '', live = true, children }: Props) {
   const content = useRef<HTMLDivElement>(null);
   const title = crumbs.map(({ label }) => label).join('/');
   useEffect(() => {
-    document.title = `${title} · Tutti`;
+    document.title = [title, ENVIRONMENT, 'Tutti'].filter(Boolean).join(' · ');
     // The link that led here is gone, and Tab should go on in the new page.
     if (document.activeElement === document.body) content.current?.focus();
   }, [title]);
@@ -48,7 +41,7 @@ export function Page({
   return (
     <>
       <header className="top">
-        {hasEnvironments && <EnvironmentSwitch />}
+        <ScopeSwitch />
         <nav aria-label="Where">
           {crumbs.map(({ label, href }, i) =>
             i === crumbs.length - 1 ? (

@@ -2,13 +2,13 @@ import { useLocation } from '@tanstack/react-router';
 import { useApi } from '../api/queries';
 import { useMayView } from '../api/session';
 import { count } from '../lib/format';
-import { pageHref, workflowHref } from '../lib/links';
+import { workflowHref } from '../lib/links';
 import { pins, userName } from '../lib/settings';
 import { useStore } from '../lib/store';
 import { Glyph } from '../ui/status';
 import { accountCommand } from './Account';
-import { useCurrentEnvironment, useEnvironmentFilter } from './EnvironmentSwitch';
 import { Icon } from './Icon';
+import { isInScope } from './scopeGuard';
 
 /** The sidebar is on every page, so it does not follow each event of a busy server. */
 const SLOWLY = { live: false, everyMs: 15_000 };
@@ -25,13 +25,10 @@ const PARENTS: Record<string, string> = {
 
 export function Sidebar() {
   const section = useLocation({ select: ({ pathname }) => pathname.split('/')[1] });
-  const env = useCurrentEnvironment();
-  // The total of workflows includes those of all environments.
-  const { production } = useEnvironmentFilter();
   const seesCluster = useMayView('cluster');
   const pinned = useStore(pins).split(' ').filter(Boolean);
   const attention = useApi('/attention', {
-    query: { env, first: 1 },
+    query: { first: 1 },
     ...SLOWLY,
   }).data?.counts.attention;
   const workflows = useApi('/workflows', {
@@ -41,7 +38,7 @@ export function Sidebar() {
   }).data?.total_count;
   const item = (root: string) => ({
     className: 'i',
-    href: pageHref(`/${root}`, { env }),
+    href: `/${root}`,
     'aria-current': root === (PARENTS[section ?? ''] ?? section) ? ('page' as const) : undefined,
   });
   return (
@@ -63,7 +60,7 @@ export function Sidebar() {
       <a {...item('w')}>
         <Icon name="flow" />
         Workflows
-        {!!workflows && !env && !production && <span className="n">{count(workflows)}</span>}
+        {!!workflows && <span className="n">{count(workflows)}</span>}
       </a>
       <a {...item('runs')}>
         <Icon name="list" />
@@ -78,7 +75,7 @@ export function Sidebar() {
         <Icon name="database" />
         Connections
       </a>
-      {seesCluster && (
+      {seesCluster && isInScope('/cluster') && (
         <a {...item('cluster')}>
           <Icon name="nodes" />
           Cluster

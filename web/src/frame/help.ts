@@ -1,4 +1,4 @@
-import { withoutPrefix } from '../lib/prefix/paths';
+import { browserHistory } from '../lib/url';
 
 /** The page of the manual for each first segment of a URL. */
 const TOPICS: Record<string, string> = {
@@ -14,4 +14,4 @@ const TOPICS: Record<string, string> = {
 };
 
 export const helpTopic = () =>
-  TOPICS[withoutPrefix(location.pathname).split('/')[1] ?? ''] ?? 'guide/web';
+  TOPICS[browserHistory().location.pathname.split('/')[1] ?? ''] ?? 'guide/web';

@@ -18,11 +18,11 @@ import {
   shownId,
 } from '../lib/links';
 import { timeZone, toggleTheme } from '../lib/settings';
-import { navigate } from '../lib/url';
+import { browserHistory, navigate } from '../lib/url';
 import { ADMIN_TABS } from '../pages/admin/tabs';
 import { accountCommand } from './Account';
-import { useCurrentEnvironment } from './EnvironmentSwitch';
-import { withoutPrefix } from '../lib/prefix/paths';
+import { isInScope } from './scopeGuard';
+import { switchTo, useScopeNames } from './ScopeSwitch';
 
 export interface Item extends PageCommand {
   hint?: string;
@@ -38,22 +38,32 @@ const link = (label: string, href: string, hint: string, status?: string): Item 
   run: () => navigate(href),
 });
 
+const PAGES: Record<string, string> = {
+  '/': 'Home',
+  '/w': 'Workflows',
+  '/runs': 'Runs',
+  '/catalog': 'Catalog',
+  '/s': 'Signals',
+  '/edit': 'Editor',
+  '/cluster': 'Cluster and nodes',
+  '/new/Sql': 'Run a query',
+  '/new': 'Run a notebook',
+  '/new?templates=all': 'New workflow from a template',
+  '/move': 'Move data',
+  '/connections': 'Connections',
+  '/secrets': 'Secrets',
+  ...tabsOf('/admin', ADMIN_TABS),
+  '/docs': 'Documentation',
+};
+
+function tabsOf(page: string, tabs: Record<string, string>) {
+  return Object.fromEntries(Object.entries(tabs).map(([tab, label]) => [`${page}/${tab}`, label]));
+}
+
 const everywhere = (): Item[] => [
-  link('Home', '/', 'page'),
-  link('Workflows', '/w', 'page'),
-  link('Runs', '/runs', 'page'),
-  link('Catalog', '/catalog', 'page'),
-  link('Signals', '/s', 'page'),
-  link('Editor', '/edit', 'page'),
-  link('Cluster and nodes', '/cluster', 'page'),
-  link('Run a query', '/new/Sql', 'page'),
-  link('Run a notebook', '/new', 'page'),
-  link('New workflow from a template', '/new?templates=all', 'page'),
-  link('Move data', '/move', 'page'),
-  link('Connections', '/connections', 'page'),
-  link('Secrets', '/secrets', 'page'),
-  ...Object.entries(ADMIN_TABS).map(([tab, label]) => link(label, `/admin/${tab}`, 'page')),
-  link('Documentation', '/docs', 'page'),
+  ...Object.entries(PAGES).flatMap(([href, label]) =>
+    isInScope(href) ? link(label, href, 'page') : [],
+  ),
   timeZone.get()
     ? { label: 'Show local times, not UTC', run: () => timeZone.set('') }
     : { label: 'Show times in UTC', run: () => timeZone.set('UTC') },
@@ -86,7 +96,7 @@ const gather = async (searches: Promise<Item[]>[]) =>
 
 /** Searches the loops of the run on the page, or else those of the newest runs. */
 async function findIterations(where: string) {
-  const [, root, ...segments] = withoutPrefix(location.pathname).split('/');
+  const [, root, ...segments] = browserHistory().location.pathname.split('/');
   const here = root === 'w' && parsePlace(segments.slice(0, 2));
   if (here) return iterationsIn(here, where);
   const runs = await get('/runs', {
@@ -104,10 +114,10 @@ async function findIterations(where: string) {
 }
 
 /** What the server knows by this text: workflows, their runs, signals and iterations. */
-function useFound(q: string, env?: string): Item[] {
+function useFound(q: string): Item[] {
   const byParam = /^[\w.-]+=./.test(q);
   const byName = !!q && !byParam;
-  const options = { query: { q, env, first: FEW }, live: false };
+  const options = { query: { q, first: FEW }, live: false };
   const workflows = useApi(byName && '/workflows', options).data?.elements ?? [];
   const workflow = workflows[0]?.workflow_id;
   const runs =
@@ -135,8 +145,8 @@ function useFound(q: string, env?: string): Item[] {
 
 export function usePaletteItems(text: string): Item[] {
   const settled = useDebounced(text, 120);
-  const env = useCurrentEnvironment();
-  const found = useFound(settled, env);
+  const { projects, environments } = useScopeNames();
+  const found = useFound(settled);
   const place = parsePlace(text);
   const node = /^n(?:ode)? ?(\d+)$/i.exec(text)?.[1];
   const words = text.toLowerCase().split(/\s+/);
@@ -147,5 +157,14 @@ export function usePaletteItems(text: string): Item[] {
       words.every((word) => ` ${label.toLowerCase()}`.includes(` ${word}`)),
     ),
     ...(settled === text ? found : []),
+    // Only on request, so that Enter after the name of a workflow cannot leave an environment.
+    ...(words[0] === 'switch' ? [...projects, ...environments] : [])
+      .filter((name) => words.every((word) => `switch to ${name}`.includes(word)))
+      .slice(0, 2 * FEW)
+      .map((name) => ({
+        label: `Switch to ${name}`,
+        hint: name.includes('@') ? 'environment' : 'production',
+        run: () => switchTo(name),
+      })),
   ];
 }

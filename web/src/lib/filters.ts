@@ -1,10 +1,11 @@
+import { scopedFilter } from '../api/scoping';
 import type { Query } from './links';
 
 const OPTIONS: Record<string, string> = { q: 'match', id_prefix: 'id-prefix' };
 
-/** The filters of a list as options of `tutti`. */
+/** The filters of a list, with those of the scope, as options of `tutti`. */
 export const filterFlags = (filter: Query) =>
-  Object.entries(filter).flatMap(([name, values]) =>
+  Object.entries(scopedFilter(filter)).flatMap(([name, values]) =>
     [values].flat().flatMap((value) => {
       const option = `--${OPTIONS[name] ?? name}`;
       return value === true ? [option] : value ? [option, String(value)] : [];
@@ -17,7 +18,3 @@ export const plainId = (id: string, env?: string) => (env ? id.replace(/^env--[^
 /** `sales@pr-42` for `env--sales--pr-42.db`, and nothing for a name of production. */
 export const environmentOf = (name: string) =>
   /^env--([^./]+)\./.exec(name)?.[1]?.replace('--', '@');
-
-/** The name under which an environment stores an object. */
-export const storedName = (name: string, env?: string) =>
-  name && env && environmentOf(name) !== env ? `env--${env.replace('@', '--')}.${name}` : name;

@@ -1,3 +1,4 @@
+import { ENVIRONMENT } from './scope';
 import { createStore } from './store';
 
 /** A text that the browser keeps. Where storage is forbidden, it lasts as long as the tab. */
@@ -17,7 +18,7 @@ export const userName = setting('user');
 /** `UTC`, or empty for the zone of the browser. */
 export const timeZone = setting('zone');
 /** Ids of workflows, separated by spaces. */
-export const pins = setting('pins');
+export const pins = setting(`pins${ENVIRONMENT}`);
 export const theme = createStore<'light' | 'dark'>('light');
 const chosenTheme = setting('theme');
 

@@ -4,32 +4,44 @@ import {
   useSearch,
   type RouterHistory,
 } from '@tanstack/react-router';
-import { keepEnvironment } from './environment';
 import { queryString, type Query } from './links';
-import { withoutPrefix, withPrefix } from './prefix/paths';
+import { withoutPrefix } from './prefix/paths';
+import {
+  browserUrl,
+  currentHref,
+  isPage,
+  SCOPE,
+  scopeName,
+  splitScope,
+  switchScope,
+} from './scope';
 
 let history: RouterHistory | undefined;
 
 function parseLocation(): RouterHistory['location'] {
   const { search, hash } = location;
-  const pathname = withoutPrefix(location.pathname);
+  const pathname = splitScope(withoutPrefix(location.pathname)).page;
   const state = (window.history.state ?? { __TSR_index: 0 }) as RouterHistory['location']['state'];
   return { href: pathname + search + hash, pathname, search, hash, state };
 }
 
-/** Its locations are without the path prefix. */
-export const browserHistory = () =>
-  (history ??= createBrowserHistory({ parseLocation, createHref: withPrefix }));
-
-/** Keeps the selected environment. Only `selectEnvironment` returns to production. */
-export function navigate(target: string, { replace = false } = {}) {
-  const current = browserHistory().location.href;
-  const href = keepEnvironment(target, current);
-  if (href !== current) browserHistory()[replace ? 'replace' : 'push'](href);
+function openHistory() {
+  // The URL may name its scope in an older form.
+  if (scopeName(SCOPE))
+    window.history.replaceState(window.history.state, '', browserUrl(currentHref()));
+  return createBrowserHistory({ parseLocation, createHref: browserUrl });
 }
 
-export const selectEnvironment = (env: string, changes?: Query) =>
-  browserHistory().push(hrefWith({ ...changes, env }));
+/** Its locations are without the path prefix and the scope. */
+export const browserHistory = () => (history ??= openHistory());
+
+/** Stays in the scope, unless `target` names another one. */
+export function navigate(target: string, { replace = false } = {}) {
+  const { scope = SCOPE, page } = splitScope(target);
+  if (scopeName(scope) !== scopeName(SCOPE)) switchScope(scope, page, { replace });
+  else if (page !== browserHistory().location.href)
+    browserHistory()[replace ? 'replace' : 'push'](page);
+}
 
 export type UrlQuery = Record<string, string | undefined>;
 
@@ -66,16 +78,13 @@ export const LINK_EVENTS = ['click', 'auxclick', 'contextmenu'] as const;
 /** Lets the router follow plain `<a href>` elements, which cost nothing in lists of thousands. */
 export function followLink(event: MouseEvent) {
   const link = (event.target as Element).closest('a:not([download])');
-  const original = link?.getAttribute('href') ?? '';
-  const href = withoutPrefix(original);
-  if (!link || !/^\/(?!\/|api\/)/.test(href) || event.defaultPrevented) return;
+  const href = withoutPrefix(link?.getAttribute('href') ?? '');
+  if (!link || !isPage(href) || event.defaultPrevented) return;
   const modified = event.metaKey || event.ctrlKey || event.shiftKey || event.altKey;
   if (event.type === 'click' && !modified && !link.matches('[target]')) {
     event.preventDefault();
     return navigate(href);
   }
-  // The browser reads the URL for a new tab right after the event. The link can outlive the selection.
-  const kept = withPrefix(keepEnvironment(href, browserHistory().location.href));
-  link.setAttribute('href', kept);
-  setTimeout(() => link.getAttribute('href') === kept && link.setAttribute('href', original));
+  // A link in rendered Markdown has no scope yet, and the browser reads it right after the event.
+  link.setAttribute('href', browserUrl(href));
 }

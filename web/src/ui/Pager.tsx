@@ -1,6 +1,6 @@
-import { useQuery } from '@tanstack/react-query';
+import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { readPages } from '../api/pages';
-import { keepInEnvironment, paused } from '../api/queries';
+import { paused } from '../api/queries';
 import type { PagedRoute, QueryOf } from '../api/routes';
 import type { Paged } from '../api/types';
 import { useStore } from '../lib/store';
@@ -25,7 +25,7 @@ export function useSearchPage<R extends PagedRoute>(
       readPages(route, query, { requests: REQUESTS_MAX, elements: PAGE_SIZE, signal }),
     meta: { live: !isCostly },
     refetchInterval: isCostly && !isPaused && 15_000,
-    placeholderData: keepInEnvironment(query),
+    placeholderData: keepPreviousData,
   });
 }
 

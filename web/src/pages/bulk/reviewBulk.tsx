@@ -1,6 +1,7 @@
 import { useState, type MouseEvent } from 'react';
 import { request } from '../../api/client';
 import type { Input, QueryOf } from '../../api/routes';
+import { scopedFilter } from '../../api/scoping';
 import type { BulkAction, BulkActionKind, BulkPlan, RunRef } from '../../api/types';
 import { showDialog } from '../../lib/feedback';
 import { Dialog } from '../../ui/Dialog';
@@ -46,17 +47,16 @@ function ProgressDialog({ id, onClose }: { id: number; onClose: () => void }) {
 export const bulkRequests = (
   body: Input<'/bulk-actions', 'POST'>['body'],
   onStored?: () => void,
-  env?: QueryOf<'/runs'>['env'],
 ) => ({
   load: ({ signal }: { signal: AbortSignal }) =>
     request('POST', '/bulk-actions', {
-      query: { dry_run: true, env },
+      query: { dry_run: true },
       body,
       signal,
     }) as Promise<BulkPlan>,
   apply: async ({ plan_id, request_id }: { plan_id?: string; request_id: string }) => {
     const { bulk_action_id: id } = (await request('POST', '/bulk-actions', {
-      query: { plan_id, env },
+      query: { plan_id },
       body: { ...body, request_id },
     })) as BulkAction;
     onStored?.();
@@ -67,7 +67,7 @@ export const bulkRequests = (
 
 function BulkDialog(props: BulkRequest & { onClose: () => void }) {
   const { action, runs, workflows, filter, onStored, onClose } = props;
-  const { env, ...fields } = filter ?? {};
+  const fields = scopedFilter(filter);
   const conditions = Object.entries(fields).filter(([, value]) => [value].flat().some(Boolean));
   const [takesActive, setTakesActive] = useState(false);
   const body = {
@@ -81,7 +81,7 @@ function BulkDialog(props: BulkRequest & { onClose: () => void }) {
     })),
     version: takesActive ? 'active' : undefined,
   };
-  const requests = bulkRequests(body, onStored, env);
+  const requests = bulkRequests(body, onStored);
   return (
     <PlanDialog<BulkPlan>
       title={

@@ -4,19 +4,16 @@ import { useDenial, type Permission } from '../../api/permissions';
 import { findRecord, ifUnchanged, useRecords } from '../../api/records';
 import type { Connection } from '../../api/types';
 import { confirm } from '../../lib/feedback';
-import { storedName } from '../../lib/filters';
 import { useDebounced } from '../../lib/hooks';
-import { pageHref } from '../../lib/links';
-import { useUrlQuery } from '../../lib/url';
 import { recordsIn } from '../../lib/json';
+import { ENVIRONMENT } from '../../lib/scope';
 import { TextField } from '../../ui/Field';
 import { FormDialog } from '../../ui/FormDialog';
 import { GrowingInput } from '../../ui/GrowingInput';
 import { fromRows, toRows, type Option } from './options';
 
 function OptionRows({ rows, onChange }: { rows: Option[]; onChange: (rows: Option[]) => void }) {
-  const { env } = useUrlQuery();
-  const secrets = useRecords('/secrets', env).data;
+  const secrets = useRecords('/secrets').data;
   const listId = useId();
   const add = (row: Option) => onChange([...rows, row]);
   return (
@@ -30,8 +27,7 @@ function OptionRows({ rows, onChange }: { rows: Option[]; onChange: (rows: Optio
             onChange(rows.with(i, { ...row, [key]: event.target.value })),
         });
         const isSecret = row.type === 'secret';
-        const isUnknown =
-          isSecret && !secrets?.some(({ name }) => name === storedName(row.value.trim(), env));
+        const isUnknown = isSecret && !secrets?.some(({ name }) => name === row.value.trim());
         return (
           <div key={i} className="option">
             <input {...control('name')} required placeholder={isSecret ? 'password' : 'sslmode'} />
@@ -58,7 +54,7 @@ function OptionRows({ rows, onChange }: { rows: Option[]; onChange: (rows: Optio
             {secrets && row.value && isUnknown && (
               <p className="note">
                 You can view no secret with this name. Enter the name of a{' '}
-                <a href={pageHref('/secrets', { env })} target="_blank">
+                <a href="/secrets" target="_blank">
                   secret
                 </a>
                 , not its value.
@@ -113,14 +109,11 @@ export function ConnectionForm({ existing, onClose }: Props) {
   const [description, setDescription] = useState(existing?.description ?? '');
   const [maxSteps, setMaxSteps] = useState(String(existing?.max_steps ?? ''));
   const [rows, setRows] = useState(toRows(existing?.options ?? {}));
-  const { env } = useUrlQuery();
-  const name = existing?.name ?? storedName(typedName.trim(), env);
+  const name = existing?.name ?? typedName.trim();
   const settledName = useDebounced(name);
   // Only names from the list are checked: anything else may be a password typed by mistake.
-  const usedSecrets = (useRecords('/secrets', env).data ?? []).filter((secret) =>
-    rows.some(
-      ({ type, value }) => type === 'secret' && storedName(value.trim(), env) === secret.name,
-    ),
+  const usedSecrets = (useRecords('/secrets').data ?? []).filter((secret) =>
+    rows.some(({ type, value }) => type === 'secret' && value.trim() === secret.name),
   );
   const denial = useDenial(
     !!settledName && ['edit', `connection:${settledName}`],
@@ -151,7 +144,9 @@ export function ConnectionForm({ existing, onClose }: Props) {
 
   return (
     <FormDialog
-      title={existing ? `Edit ${existing.name}` : `New connection${env ? ` in ${env}` : ''}`}
+      title={
+        existing ? `Edit ${existing.name}` : `New connection${ENVIRONMENT && ` in ${ENVIRONMENT}`}`
+      }
       className="connection-form"
       denial={denial}
       save={save}

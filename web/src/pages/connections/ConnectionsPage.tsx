@@ -1,7 +1,6 @@
 import './connections.css';
 import { useState } from 'react';
 import type { Connection } from '../../api/types';
-import { useEnvironmentFilter } from '../../frame/EnvironmentSwitch';
 import { Page } from '../../frame/Page';
 import { cli, operand } from '../../lib/cli';
 import { usagesHref } from '../../lib/links';
@@ -53,9 +52,8 @@ function Row({ connection, onEdit }: { connection: Connection; onEdit: () => voi
 }
 
 export default function ConnectionsPage() {
-  const { prefix = '', after, env } = useUrlQuery();
+  const { prefix = '', after } = useUrlQuery();
   const query = useSearchPage('/connections', {
-    ...useEnvironmentFilter(),
     prefix: prefix.trim(),
     cursor: after,
     used_by: true,
@@ -63,19 +61,16 @@ export default function ConnectionsPage() {
   const [form, setForm] = useState<{ existing?: Connection }>();
   return (
     <Page
-      hasEnvironments
       className="p-connections"
       crumbs={[{ label: 'Connections' }]}
-      cli={cli('connection', 'list', env && '--env', env, ...operand(prefix.trim()))}
+      cli={cli('connection', 'list', ...operand(prefix.trim()))}
     >
       <div className="title">
         <h1>Connections</h1>
         <div className="acts">
-          {!env && (
-            <a className="btn" href="/move">
-              Move data
-            </a>
-          )}
+          <a className="btn" href="/move">
+            Move data
+          </a>
           <button className="btn primary" onClick={() => setForm({})}>
             New connection
           </button>

@@ -1,12 +1,13 @@
 import type { CredentialUsers } from '../../api/types';
-import { queryString, signalHref, workflowHref } from '../../lib/links';
+import { signalHref, workflowHref } from '../../lib/links';
+import { projectHref } from '../../lib/scope';
 import { credentialHref } from './CredentialTabs';
 
 const SHOWN_MAX = 3;
 
 const HREFS = {
   connection: (name: string) => credentialHref('/connections', name),
-  environment: (env: string) => `/w${queryString({ env })}`,
+  environment: projectHref,
   sink: () => '/admin/sinks',
   source: signalHref,
   workflow: workflowHref,

@@ -3,8 +3,9 @@ import { ApiError, get } from '../../api/client';
 import { versionPath, workflowPath } from '../../api/routes';
 import type { VersionSource } from '../../api/types';
 import { Page } from '../../frame/Page';
-import { environmentOf } from '../../lib/filters';
+import { cli } from '../../lib/cli';
 import { workflowHref } from '../../lib/links';
+import { SCOPE } from '../../lib/scope';
 import { userName } from '../../lib/settings';
 import { useSegments, useUrlQuery } from '../../lib/url';
 import { Loaded } from '../../ui/states';
@@ -15,9 +16,11 @@ import type { Draft } from './draft';
 import { Editor } from './Editor';
 import { pushCommand } from './validation';
 
-function firstDraft(id = 'my_workflow'): Draft {
+const NEW_ID = SCOPE.project ? `${SCOPE.project}.my_workflow` : 'my_workflow';
+
+function firstDraft(id = NEW_ID): Draft {
   const jobs = [{ job: { id: 'greet', type: 'shell', script: 'echo "hello $who"' } }];
-  const owner = userName.get() || 'me';
+  const owner = SCOPE.project ? undefined : userName.get() || 'me';
   return {
     text: newWorkflowYaml({ id, owner, params: { who: 'world' }, dag: 'sequential', jobs }),
   };
@@ -36,9 +39,7 @@ async function open(id?: string, version?: string): Promise<Opened> {
       text: source.text,
       deployment,
       readOnly:
-        deployment || source.language === 'python' || source.needs_files || environmentOf(id)
-          ? source
-          : undefined,
+        deployment || source.language === 'python' || source.needs_files ? source : undefined,
       base: overview.default_version_id,
       latest: overview.latest_version_id,
     };
@@ -60,13 +61,7 @@ export default function EditorPage() {
   });
   const crumbs = [...(id ? [{ label: id, href: workflowHref(id) }] : []), { label: 'Editor' }];
   return (
-    <Page
-      className="p-editor tight"
-      crumbs={crumbs}
-      cli={pushCommand(id ?? 'my_workflow')}
-      live={false}
-      hasEnvironments={!id}
-    >
+    <Page className="p-editor tight" crumbs={crumbs} cli={pushCommand(id ?? NEW_ID)} live={false}>
       {(!stored.data || stored.data.readOnly) && <h1>{id ?? 'New workflow'}</h1>}
       <Loaded query={stored}>
         {(data) =>
@@ -78,11 +73,9 @@ export default function EditorPage() {
                 <p className="soft">
                   {data.readOnly.needs_files
                     ? 'This workflow uses files that only its author has'
-                    : data.readOnly.language === 'python'
-                      ? 'This workflow is written in Python'
-                      : 'This workflow belongs to an environment'}
+                    : 'This workflow is written in Python'}
                   , so it is read-only here. To change it, edit the file and run{' '}
-                  <code>tutti push{id && environmentOf(id) && ` --env ${environmentOf(id)}`}</code>.
+                  <code>{cli('push')}</code>.
                 </p>
               )}
               <Source source={data.readOnly} />

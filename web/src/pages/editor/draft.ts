@@ -1,4 +1,5 @@
 import { PATH_PREFIX } from '../../lib/prefix/paths';
+import { ENVIRONMENT } from '../../lib/scope';
 
 /** A text that is not pushed yet, and the versions that were in force and the latest when editing began. */
 export interface Draft {
@@ -15,7 +16,7 @@ export function loadDraft(key: string) {
   try {
     return (
       (JSON.parse(
-        sessionStorage.getItem(`tutti-draft${PATH_PREFIX}-${key}`) ?? 'null',
+        sessionStorage.getItem(`tutti-draft${PATH_PREFIX}${ENVIRONMENT}-${key}`) ?? 'null',
       ) as Draft | null) ?? undefined
     );
   } catch {
@@ -26,8 +27,12 @@ export function loadDraft(key: string) {
 export function saveDraft(key: string, draft?: Draft) {
   drafts.set(key, draft);
   try {
-    sessionStorage.removeItem(`tutti-draft${PATH_PREFIX}-${key}`);
-    if (draft) sessionStorage.setItem(`tutti-draft${PATH_PREFIX}-${key}`, JSON.stringify(draft));
+    sessionStorage.removeItem(`tutti-draft${PATH_PREFIX}${ENVIRONMENT}-${key}`);
+    if (draft)
+      sessionStorage.setItem(
+        `tutti-draft${PATH_PREFIX}${ENVIRONMENT}-${key}`,
+        JSON.stringify(draft),
+      );
   } catch {
     // The map has it.
   }

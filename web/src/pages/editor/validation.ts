@@ -67,10 +67,7 @@ export function requireProduction(id: string) {
     throw new Error(`${id} belongs to an environment. To change it, run tutti push --env ${env}.`);
 }
 
-export function pushCommand(id: string) {
-  const env = environmentOf(id);
-  return cli('push', `${id}.yaml`, env && '--env', env);
-}
+export const pushCommand = (id: string) => cli('push', `${id}.yaml`);
 
 /** Unless `if_changed` is false, a text that differs only in comments or formatting is not stored. */
 export async function push(text: string, query: QueryOf<'/workflows/yaml', 'POST'>) {

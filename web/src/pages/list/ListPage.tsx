@@ -1,12 +1,10 @@
 import { useState } from 'react';
 import { account } from '../../api/client';
 import { useApi } from '../../api/queries';
-import { useEnvironmentFilter } from '../../frame/EnvironmentSwitch';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { filterFlags } from '../../lib/filters';
 import { plural } from '../../lib/format';
-import { pageHref } from '../../lib/links';
 import { setQuery, useUrlQuery } from '../../lib/url';
 import { NoAccess } from '../../ui/NoAccess';
 import { Pager, useSearchPage } from '../../ui/Pager';
@@ -59,17 +57,30 @@ function OwnerAndTagFields() {
   );
 }
 
+function NoWorkflows({ isFiltered }: { isFiltered: boolean }) {
+  const isLimited = account.get()?.admin === false;
+  return isFiltered ? (
+    <Empty title="No workflow matches">
+      Owner and tag must match exactly. <a href="/w">Show all</a>
+    </Empty>
+  ) : (
+    <Empty title={isLimited ? 'No workflows that you can view' : 'No workflows yet'}>
+      <a href="/new">Create one</a>, or push a file or a project with{' '}
+      <code>{cli('push', 'PATH')}</code>.
+    </Empty>
+  );
+}
+
 export default function ListPage() {
-  const { q, owner, tag, prefix, status = '', sort = '', after, env } = useUrlQuery();
-  const chosen = {
+  const { q, owner, tag, prefix, status = '', sort = '', after } = useUrlQuery();
+  const filter = {
     q: q?.trim(),
     owner: owner?.trim(),
     tag: tag?.trim(),
     id_prefix: prefix,
     status,
   };
-  const isFiltered = Object.values(chosen).some(Boolean);
-  const filter = { ...chosen, ...useEnvironmentFilter() };
+  const isFiltered = Object.values(filter).some(Boolean);
   const flags = filterFlags(filter);
   const sortKey = SORT_ORDERS.get(sort)?.[1];
   const sorted = useSortedWorkflows(filter, sortKey);
@@ -83,7 +94,6 @@ export default function ListPage() {
   return (
     <Page
       className="p-list"
-      hasEnvironments
       crumbs={[{ label: 'Workflows' }]}
       cli={cli('ps', '--all', ...flags, after && '--after', after)}
     >
@@ -96,16 +106,12 @@ export default function ListPage() {
               <BulkPause verb="Resume" {...bulk} />
             </>
           )}
-          {!env && (
-            <>
-              <a className="btn" href="/move">
-                Move data
-              </a>
-              <a className="btn primary" href="/new">
-                New workflow
-              </a>
-            </>
-          )}
+          <a className="btn" href="/move">
+            Move data
+          </a>
+          <a className="btn primary" href="/new">
+            New workflow
+          </a>
         </div>
       </div>
       <NoAccess />
@@ -138,24 +144,8 @@ export default function ListPage() {
                     key={[...flags, sort, limit.value, after, query.isPlaceholderData].join()}
                     workflows={page.elements.slice(0, limit.value)}
                   />
-                ) : isFiltered || after ? (
-                  <Empty title="No workflow matches">
-                    Owner and tag must match exactly. <a href={pageHref('/w', { env })}>Show all</a>
-                  </Empty>
-                ) : env ? (
-                  <Empty title="No workflows in this environment">
-                    Deploy the project with <code>{cli('push', '.', '--env', env)}</code>.
-                  </Empty>
                 ) : (
-                  <Empty
-                    title={
-                      account.get()?.admin === false
-                        ? 'No workflows that you can view'
-                        : 'No workflows yet'
-                    }
-                  >
-                    <a href="/new">Create one</a>, or push a file with <code>tutti push FILE</code>.
-                  </Empty>
+                  <NoWorkflows isFiltered={isFiltered || !!after} />
                 )}
                 <ShowMore limit={limit} total={page.elements.length} />
                 {!sortKey && <Pager page={page} />}

@@ -90,10 +90,9 @@ function BranchItem({ name, branch }: { name: string; branch: Branch }) {
 
 /** The workflows by the dotted parts of their IDs, of which the first is the project. */
 export function ProjectTree() {
-  const { env, prefix } = useUrlQuery();
-  const [counted, setCounted] = useState<string>();
-  const countsAll = counted === (env ?? '');
-  const { totals, health, error, isIncomplete } = useWorkflowGroups(env, countsAll);
+  const { prefix } = useUrlQuery();
+  const [countsAll, setCountsAll] = useState(false);
+  const { totals, health, error, isIncomplete } = useWorkflowGroups(countsAll);
   const root = newBranch('');
   addCounts(root, totals, ['workflows']);
   addCounts(root, health, ['failing', 'running', 'paused']);
@@ -107,7 +106,7 @@ export function ProjectTree() {
       {isIncomplete && (
         <p className="note pad">
           The tree has only the first workflows.{' '}
-          <button className="btn small" disabled={countsAll} onClick={() => setCounted(env ?? '')}>
+          <button className="btn small" disabled={countsAll} onClick={() => setCountsAll(true)}>
             {countsAll ? 'Counting…' : 'Count all'}
           </button>
         </p>

@@ -1,9 +1,8 @@
 import type { RecentRun, WorkflowListEntry } from '../../api/types';
-import { plainId } from '../../lib/filters';
 import { duration, moment } from '../../lib/format';
 import { runHref, workflowHref, shownId } from '../../lib/links';
 import { shownStatus, statusOf } from '../../lib/status';
-import { hrefWith, useUrlQuery } from '../../lib/url';
+import { hrefWith } from '../../lib/url';
 import { Status } from '../../ui/status';
 import { useSteadyRows } from '../../ui/steadyRows';
 import { Time } from '../../ui/Time';
@@ -42,22 +41,19 @@ function NextStart({ workflow }: { workflow: WorkflowListEntry }) {
 function WorkflowRow({ workflow }: { workflow: WorkflowListEntry }) {
   const { workflow_id, name, tags = [], runs = [] } = workflow;
   const owner = ownerOf(workflow);
-  const { env } = useUrlQuery();
   const [last] = runs;
   return (
     <tr>
       <td className="cut" title={[workflow_id, name, ...tags].filter(Boolean).join(', ')}>
         <a className="strong" data-row href={workflowHref(workflow_id)}>
-          {plainId(shownId(workflow), env)}
+          {shownId(workflow)}
         </a>
         {tags.slice(0, TAGS_SHOWN).map((tag) => (
           <a key={tag} className="tag" href={hrefWith({ tag, after: '' })}>
             {tag}
           </a>
         ))}
-        {name !== workflow_id && name !== plainId(workflow_id, env) && (
-          <span className="dim">{name}</span>
-        )}
+        {name !== workflow_id && <span className="dim">{name}</span>}
       </td>
       <td className="cut soft">{owner && <a href={hrefWith({ owner, after: '' })}>{owner}</a>}</td>
       <td>

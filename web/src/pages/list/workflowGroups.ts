@@ -2,6 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { readPages } from '../../api/pages';
 import { paused } from '../../api/queries';
 import type { WorkflowGroup } from '../../api/types';
+import { SCOPE } from '../../lib/scope';
 import { useStore } from '../../lib/store';
 
 const POLL_MS = 10_000;
@@ -12,17 +13,21 @@ const POLLED_WORKFLOWS_MAX = 200;
 const isLarge = (groups: WorkflowGroup[] = []) =>
   groups.reduce((sum, { workflows }) => sum + workflows, 0) > POLLED_WORKFLOWS_MAX;
 
-const groupsQuery = (query: { env?: string; status?: string }, countsAll: boolean) => ({
+/** The route has no filter for a project. */
+const inProject = (groups: WorkflowGroup[] = []) =>
+  groups.filter(({ prefix }) => !SCOPE.project || prefix.startsWith(`${SCOPE.project}.`));
+
+const groupsQuery = (query: { status?: string }, countsAll: boolean) => ({
   queryKey: ['/workflow-groups', query, countsAll],
   queryFn: ({ signal }: { signal: AbortSignal }) =>
     readPages('/workflow-groups', query, { requests: countsAll ? Infinity : 2, signal }),
 });
 
 /** The groups with the number of their workflows, and those with their health. */
-export function useWorkflowGroups(env: string | undefined, countsAll: boolean) {
+export function useWorkflowGroups(countsAll: boolean) {
   const isPaused = useStore(paused);
   const all = useQuery({
-    ...groupsQuery({ env }, countsAll),
+    ...groupsQuery({}, countsAll),
     placeholderData: (first) => (countsAll ? first : undefined),
     gcTime: RECOUNT_MS,
     staleTime: ({ state }) => (isLarge(state.data?.elements) ? RECOUNT_MS : 0),
@@ -31,14 +36,14 @@ export function useWorkflowGroups(env: string | undefined, countsAll: boolean) {
   });
   const enabled = isLarge(all.data?.elements);
   const byStatus = useQuery({
-    ...groupsQuery({ env, status: 'failed,timed_out,running,paused' }, countsAll),
+    ...groupsQuery({ status: 'failed,timed_out,running,paused' }, countsAll),
     enabled,
     refetchInterval: !isPaused && POLL_MS,
   });
   const health = enabled ? byStatus : all;
   return {
-    totals: all.data?.elements ?? [],
-    health: health.data?.elements ?? [],
+    totals: inProject(all.data?.elements),
+    health: inProject(health.data?.elements),
     error: all.error ?? health.error,
     isIncomplete: [all, health].some(({ data }) => data?.page_info.has_next_page),
   };

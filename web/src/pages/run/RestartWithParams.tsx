@@ -48,7 +48,7 @@ function iterationOverrides(run: WorkflowInstance): Params {
 }
 
 /** The form starts from the last attempt, whichever one the page shows. */
-async function openForm(view: View) {
+export async function openRestartForm(view: View) {
   const [run, attempt, schema] = await Promise.all([
     get(runPath(view.run)),
     'step' in view ? get(lastAttemptPath(view.run, view.step)) : undefined,
@@ -76,7 +76,7 @@ export function RestartWithParams({ view, params }: { view: View; params: Params
     <ActionButton
       label="Restart with params…"
       requires={['run', `workflow:${view.place.workflow}`]}
-      run={() => openForm(view)}
+      run={() => openRestartForm(view)}
     />
   );
 }

@@ -1,7 +1,9 @@
 import './run.css';
 import { queryOptions, useQuery } from '@tanstack/react-query';
+import { useEffect } from 'react';
 import { isGone } from '../../api/client';
 import { FRESH_MS, paused, queryClient } from '../../api/queries';
+import { splitScope } from '../../lib/scope';
 import { hasEnded } from '../../lib/status';
 import { useStore } from '../../lib/store';
 import { Page } from '../../frame/Page';
@@ -9,6 +11,7 @@ import { cli } from '../../lib/cli';
 import {
   parsePlace,
   placeCrumbs,
+  placeHref,
   placeName,
   placeWords,
   workflowHref,
@@ -16,7 +19,7 @@ import {
 } from '../../lib/links';
 import { hasStartedBody, isLoop } from '../../lib/steps';
 import { useStoredId } from '../../lib/storedId';
-import { useSegments, useUrlQuery, type UrlQuery } from '../../lib/url';
+import { navigate, useSegments, useUrlQuery, type UrlQuery } from '../../lib/url';
 import { Loaded } from '../../ui/states';
 import InstancePage from '../instance/InstancePage';
 import LoopPage, { readLoopAhead } from '../loop/LoopPage';
@@ -91,6 +94,11 @@ export default function RunRoute() {
   });
   const view = query.data;
   useStoredId(place.workflow, isInline(place) ? undefined : view?.place.workflow);
+  // The ID of an iteration does not name its environment, but that of its workflow does.
+  const href = view && placeHref(view.place);
+  useEffect(() => {
+    if (href && splitScope(href).scope) navigate(href, { replace: true });
+  }, [href]);
   if (!view || isGone(query.error))
     return (
       <Page className="tight" crumbs={placeCrumbs(place)} cli={cli('get', ...placeWords(place))}>

@@ -1,5 +1,3 @@
-import { useEnvironmentFilter } from '../../frame/EnvironmentSwitch';
-import { plainId } from '../../lib/filters';
 import { runsHref } from '../../lib/links';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { SearchField } from '../../ui/SearchField';
@@ -36,7 +34,6 @@ export function useRunFilter() {
   const { q, owner, tag, prefix, param, error, workflow, status, since, until, date, trigger } =
     useUrlQuery();
   return {
-    ...useEnvironmentFilter(),
     workflow,
     id_prefix: prefix,
     q: q?.trim(),
@@ -53,10 +50,8 @@ export function useRunFilter() {
 }
 
 export function RunFilters() {
-  const { env, ...filters } = useUrlQuery();
-  const scope = filters.workflow
-    ? plainId(filters.workflow, env)
-    : filters.prefix && `${filters.prefix}*`;
+  const filters = useUrlQuery();
+  const scope = filters.workflow || (filters.prefix && `${filters.prefix}*`);
   return (
     <div className="filters" role="search" aria-label="Filters">
       <div className="texts">
@@ -82,7 +77,7 @@ export function RunFilters() {
         </a>
       )}
       {Object.values(filters).some(Boolean) && (
-        <a className="btn quiet" href={runsHref({ env })}>
+        <a className="btn quiet" href={runsHref()}>
           Clear filters
         </a>
       )}

@@ -107,7 +107,7 @@ export function RunSelection({ runs, filter, hasOtherPages, isOutdated }: Props)
           {(filter.param || filter.error) && 'Values and words match only as a whole. '}
           {filter.param && 'The parameters of steps and loops are not searched. '}
           {filter.error && 'Logs are not searched. '}
-          <a href={runsHref({ env: filter.env })}>Show all runs</a>
+          <a href={runsHref()}>Show all runs</a>
         </Empty>
       )}
     </>

@@ -1,9 +1,7 @@
 import type { RunSummary } from '../../api/types';
-import { plainId } from '../../lib/filters';
 import { duration } from '../../lib/format';
 import { placeHref } from '../../lib/links';
 import { shownStatus } from '../../lib/status';
-import { useUrlQuery } from '../../lib/url';
 import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
 import { isSelectable, runName } from './selection';
@@ -19,7 +17,6 @@ interface Props {
 }
 
 export function RunTable({ runs, selected, disabled, onSelect }: Props) {
-  const { env } = useUrlQuery();
   return (
     <table className="records">
       <thead>
@@ -57,7 +54,7 @@ export function RunTable({ runs, selected, disabled, onSelect }: Props) {
                   onChange={(event) => onSelect([run], event.target.checked)}
                 />
                 <a className="strong" href={href} data-row>
-                  {plainId(run.restarted || run.workflow_run_id > 1 ? key : runName(run), env)}
+                  {run.restarted || run.workflow_run_id > 1 ? key : runName(run)}
                 </a>
               </td>
               <td className="short">{run.run_date}</td>

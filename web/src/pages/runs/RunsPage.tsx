@@ -12,14 +12,13 @@ import { RunFilters, useRunFilter } from './RunFilters';
 import { RunSelection } from './RunSelection';
 
 function Heading({ isBulk }: { isBulk?: boolean }) {
-  const { env } = useUrlQuery();
   return (
     <>
       <div className="title">
         <h1>Runs</h1>
       </div>
       <nav className="tabs" aria-label="Parts">
-        <a href={runsHref({ env })} aria-current={isBulk ? undefined : 'page'}>
+        <a href={runsHref()} aria-current={isBulk ? undefined : 'page'}>
           All runs
         </a>
         <a href={bulkHref()} aria-current={isBulk ? 'page' : undefined}>
@@ -57,7 +56,6 @@ function RunList() {
       crumbs={[{ label: 'Runs' }]}
       cli={cli('runs', ...filterFlags({ ...options, after }), ...operand(workflow ?? ''))}
       help="guide/search"
-      hasEnvironments
     >
       <Heading />
       <RunFilters />

@@ -4,9 +4,8 @@ import { useDenial } from '../../api/permissions';
 import { findRecord, ifUnchanged } from '../../api/records';
 import type { Secret } from '../../api/types';
 import { confirm } from '../../lib/feedback';
-import { storedName } from '../../lib/filters';
 import { useDebounced } from '../../lib/hooks';
-import { useUrlQuery } from '../../lib/url';
+import { ENVIRONMENT } from '../../lib/scope';
 import { Field, TextField } from '../../ui/Field';
 import { FormDialog } from '../../ui/FormDialog';
 
@@ -24,8 +23,7 @@ export function SecretForm({ existing, onClose }: { existing?: Secret; onClose: 
   const [typedName, setName] = useState(existing?.name ?? '');
   const [value, setValue] = useState('');
   const [file, setFile] = useState<File>();
-  const { env } = useUrlQuery();
-  const name = existing?.name ?? storedName(typedName.trim(), env);
+  const name = existing?.name ?? typedName.trim();
   const settledName = useDebounced(name);
   const denial = useDenial(!!settledName && ['edit', `secret:${settledName}`]);
 
@@ -44,7 +42,9 @@ export function SecretForm({ existing, onClose }: { existing?: Secret; onClose: 
 
   return (
     <FormDialog
-      title={existing ? `Replace ${existing.name}` : `New secret${env ? ` in ${env}` : ''}`}
+      title={
+        existing ? `Replace ${existing.name}` : `New secret${ENVIRONMENT && ` in ${ENVIRONMENT}`}`
+      }
       denial={denial}
       save={save}
       onClose={onClose}

@@ -1,6 +1,5 @@
 import { useState } from 'react';
 import type { Secret } from '../../api/types';
-import { useEnvironmentFilter } from '../../frame/EnvironmentSwitch';
 import { Page } from '../../frame/Page';
 import { cli, operand } from '../../lib/cli';
 import { usagesHref } from '../../lib/links';
@@ -52,20 +51,15 @@ function SecretTable({ secrets, onEdit }: { secrets: Secret[]; onEdit: (secret: 
 }
 
 export default function SecretsPage() {
-  const { prefix = '', after, env } = useUrlQuery();
+  const { prefix = '', after } = useUrlQuery();
   const query = useSearchPage('/secrets', {
-    ...useEnvironmentFilter(),
     prefix: prefix.trim(),
     cursor: after,
     used_by: true,
   });
   const [form, setForm] = useState<{ existing?: Secret }>();
   return (
-    <Page
-      hasEnvironments
-      crumbs={[{ label: 'Secrets' }]}
-      cli={cli('secret', 'list', env && '--env', env, ...operand(prefix.trim()))}
-    >
+    <Page crumbs={[{ label: 'Secrets' }]} cli={cli('secret', 'list', ...operand(prefix.trim()))}>
       <div className="title">
         <h1>Secrets</h1>
         <span className="soft">Values are encrypted and cannot be shown again.</span>
