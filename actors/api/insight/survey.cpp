@@ -18,7 +18,6 @@
 #include "runtime/engine/state/run_date.hpp"
 #include "runtime/engine/views/catalog/catalog.hpp"
 #include "runtime/engine/views/catalog/unwritten_tables.hpp"
-#include "runtime/engine/views/lists/attention_pages.hpp"
 #include "runtime/engine/views/partitions/partitions.hpp"
 #include "runtime/engine/views/search/timeline.hpp"
 #include "runtime/engine/views/search/workflow_groups.hpp"

@@ -12,7 +12,7 @@
 #include "runtime/engine/share/project_limits.hpp"
 #include "runtime/engine/state/deployment.hpp"
 #include "runtime/engine/views/projects/usage.hpp"
-#include "runtime/engine/views/sources/sources.hpp"
+#include "runtime/engine/views/sources/source_finder.hpp"
 #include "runtime/model/connections/connection.hpp"
 #include "runtime/model/projects/settings.hpp"
 #include "runtime/model/stored.hpp"
@@ -133,14 +133,13 @@ status check_project_is_empty(const api_deps& deps, const std::string& name) {
   };
   const auto environments = TUTTI_TRY(actors::environments_of(*deps.records, name));
   const auto workflows = TUTTI_TRY(engine::views::project_workflows(deps.rows, name, 1));
-  const auto sources = TUTTI_TRY(engine::views::all_sources(deps.rows));
+  const auto sources = TUTTI_TRY(engine::views::project_sources(deps.rows, name));
   if (!environments.empty())
     return in_use("environment", environments.front().name);
   if (!workflows.empty())
     return in_use("workflow", workflows.front());
-  for (const auto& source : sources)
-    if (model::project_of_owner(source.definition.owner) == name)
-      return in_use("source", source.definition.signal);
+  if (!sources.empty())
+    return in_use("source", *sources.begin());
   return unit{};
 }
 

@@ -11,6 +11,7 @@
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/views/page.hpp"
 #include "runtime/engine/views/sinks.hpp"
+#include "runtime/engine/views/sources/source_finder.hpp"
 #include "runtime/engine/views/sources/sources.hpp"
 #include "runtime/engine/views/uses/usages.hpp"
 #include "runtime/model/connections/connection.hpp"
@@ -26,10 +27,11 @@ namespace tutti::http {
 
 namespace {
 
-/// The users of credentials that are not workflows. They are few, and need no index.
+/// The users of credentials that are not workflows.
 class other_credential_users {
 public:
-  status load(const api_deps& deps, const engine::shard_reader& rows, engine::use_kind kind) {
+  status load(const api_deps& deps, const engine::shard_reader& rows, engine::use_kind kind,
+              const std::vector<std::string>& names) {
     const auto are_secrets = kind == engine::use_kind::secret;
     if (!are_secrets && kind != engine::use_kind::connection)
       return unit{};
@@ -41,7 +43,8 @@ public:
     for (const auto& entry : *projects)
       if (!model::environment_part_of(entry.first).empty())
         TUTTI_TRY(load_environment(*deps.records, entry.first, are_secrets));
-    return load_sources(rows, are_secrets);
+    return load_sources(
+      rows, are_secrets ? engine::source_facet::secret : engine::source_facet::connection, names);
   }
 
   void add_to(engine::views::usages_response& page, const request& req, const std::string& name,
@@ -110,16 +113,16 @@ private:
     return unit{};
   }
 
-  status load_sources(const engine::shard_reader& rows, bool are_secrets) {
-    const auto all = TUTTI_TRY(engine::views::all_sources(rows));
-    for (const auto& source : all) {
-      const auto& definition = source.definition;
-      const user found{"source", definition.signal, definition.owner};
-      if (!are_secrets)
-        users_.emplace(definition.connection, found);
-      else if (const auto settings = model::parse_text(definition.settings);
-               settings && settings->is_object())
-        users_.emplace(engine::views::survey::text_in(settings->get_object(), "secret"), found);
+  status load_sources(const engine::shard_reader& rows, engine::source_facet kind,
+                      const std::vector<std::string>& names) {
+    engine::views::source_finder finder{rows};
+    for (const auto& name : names) {
+      const auto signals = TUTTI_TRY(finder.find(kind, {name}));
+      for (const auto& signal : signals) {
+        const auto source = TUTTI_TRY(engine::views::find_source(rows, signal));
+        if (source)
+          users_.emplace(name, user{"source", signal, source->definition.owner});
+      }
     }
     return unit{};
   }
@@ -205,7 +208,7 @@ engine::views::json_result list_usages(const api_deps& deps, const request& req,
   page.visible_only = level == engine::views::survey::disclosure::none;
   if (query.cursor.empty()) {
     other_credential_users others;
-    TUTTI_TRY(others.load(deps, index.unrestricted().from, query.kind));
+    TUTTI_TRY(others.load(deps, index.unrestricted().from, query.kind, {query.name}));
     others.add_to(page, req, query.name, level);
     if (query.kind == engine::use_kind::job_template)
       TUTTI_TRY(add_calling_templates(page, req, index.unrestricted().from, query));
@@ -220,7 +223,10 @@ status add_credential_users(const api_deps& deps, const request& req, engine::us
   rows.visible = visibility_for(req.rights);
   engine::views::dependents_reader index{rows};
   other_credential_users others;
-  TUTTI_TRY(others.load(deps, deps.rows, kind));
+  std::vector<std::string> names;
+  for (const auto& element : elements)
+    names.push_back(engine::views::survey::text_in(element.as_object(), "name"));
+  TUTTI_TRY(others.load(deps, deps.rows, kind, names));
   for (auto& element : elements) {
     const auto name = engine::views::survey::text_in(element.as_object(), "name");
     const auto level = disclosure_of(deps, req, kind, name);

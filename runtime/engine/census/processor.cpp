@@ -6,6 +6,7 @@
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/signal/source/index.hpp"
 #include "runtime/engine/sink/rules.hpp"
 #include "runtime/engine/state/workflow.hpp"
 
@@ -76,6 +77,7 @@ status census_processor::walk_if_outdated() {
   state.has_records = true;
   state.policy = ctx_.options->retention;
   state.next_key = rows::table('W').first;
+  state.last_source.clear();
   return state.due == 0 ? walk() : status{unit{}};
 }
 
@@ -95,10 +97,13 @@ status census_processor::walk() {
     state.next_key = std::string{key} + '\0';
     return budget.spend(value.size());
   });
+  if (budget.has_room() && state.use_walks != 0)
+    TUTTI_TRY(check_sources(budget));
   // Workflows that were woken just now have yet to count themselves.
   if (budget.has_room() && out_.sends.empty()) {
     state.count_is_complete = true;
     state.next_key.clear();
+    state.last_source.clear();
     const auto lacks_uses = std::exchange(state.walk_lacks_uses, false);
     if (!state.has_use_index && state.use_walks != 0 && !lacks_uses)
       state.project_runs_since = TUTTI_TRY(after_last_run_end(*ctx_.rows));
@@ -118,9 +123,30 @@ status census_processor::walk() {
 void census_processor::check_uses(const std::string& workflow_id) {
   if (const auto row = ctx_.rows->get(rows::uses(workflow_id)); row && *row)
     return;
+  request_uses(workflow_entity(workflow_id));
+}
+
+/// A shard has a limit of sources, so only those that are woken count toward the slice.
+status census_processor::check_sources(slice_budget& budget) {
+  auto& last = mem_.state.last_source;
+  const auto check = [&](std::string_view, std::string_view value) {
+    // One damaged row must not hide the other sources.
+    const auto source = model::decode<source_state>(value);
+    if (!source)
+      return true;
+    last = source->definition.signal;
+    if (const auto is_indexed = is_source_indexed(*ctx_.rows, *source); is_indexed && *is_indexed)
+      return true;
+    request_uses(signal_entity(last));
+    return budget.spend(value.size());
+  };
+  return ctx_.rows->scan(rows::source(last) + '\0', rows::source("\xff"), check);
+}
+
+void census_processor::request_uses(entity_id owner) {
   mem_.state.walk_lacks_uses = true;
   mem_.state.has_use_index = false;
-  send(workflow_entity(workflow_id), record_uses{});
+  send(std::move(owner), record_uses{});
 }
 
 status census_processor::finish() {

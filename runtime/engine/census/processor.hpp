@@ -2,6 +2,7 @@
 
 #include "runtime/engine/census/entity.hpp"
 #include "runtime/engine/machine/processor.hpp"
+#include "runtime/engine/machine/slice_budget.hpp"
 
 namespace tutti::engine {
 
@@ -24,6 +25,8 @@ private:
   status walk_if_outdated();
   status walk();
   void check_uses(const std::string& workflow_id);
+  status check_sources(slice_budget& budget);
+  void request_uses(entity_id owner);
   /// Returns where to continue; empty after the last row.
   result<std::string> extend_some_timeouts(const extend_timeouts& downtime,
                                            const std::string& cursor);

@@ -26,10 +26,11 @@ struct census_state {
   bool has_records = false;     ///< a walk has started since protocol 5
   /// The walks that have started for the index of uses: one builds it, and the next verifies it.
   std::int64_t use_walks = 0;
-  bool walk_lacks_uses = false; ///< the current walk has met a workflow without its row of uses
+  bool walk_lacks_uses = false; ///< the current walk has met an unindexed workflow or source
   bool has_use_index = false;   ///< a complete walk has met none
   /// With that index: the runs that ended since then have their `project_term`.
   time_ms project_runs_since = 0;
+  std::string last_source{}; ///< that the walk has checked; sources follow the workflows
 
   bool operator==(const census_state&) const = default;
 
@@ -45,7 +46,8 @@ struct census_state {
                       field(900, "use_walks", &Self::use_walks),
                       field(901, "walk_lacks_uses", &Self::walk_lacks_uses),
                       field(902, "has_use_index", &Self::has_use_index),
-                      field(1092, "project_runs_since", &Self::project_runs_since));
+                      field(1092, "project_runs_since", &Self::project_runs_since),
+                      field(1170, "last_source", &Self::last_source));
   }
 };
 

@@ -2,7 +2,7 @@
 
 #include "runtime/engine/views/projects/usage.hpp"
 #include "runtime/engine/views/rows.hpp"
-#include "runtime/engine/views/sources/sources.hpp"
+#include "runtime/engine/views/sources/source_finder.hpp"
 #include "runtime/model/environments/names.hpp"
 
 #include <fmt/format.h>
@@ -30,11 +30,10 @@ status add_drift_warnings(const shard_reader& from, const deployment_target& tar
     if (state && state->active_version != 0 && !state->trial)
       strays.insert(fmt::format("workflow [{}]", model::plain_name(id)));
   }
-  const auto sources = TUTTI_TRY(views::all_sources(from));
-  for (const auto& source : sources)
-    if (model::project_of_owner(source.definition.owner) == name
-        && !listed.contains({object_kind::source, source.definition.signal}))
-      strays.insert(fmt::format("source [{}]", model::plain_name(source.definition.signal)));
+  const auto sources = TUTTI_TRY(views::project_sources(from, name));
+  for (const auto& signal : sources)
+    if (!listed.contains({object_kind::source, signal}))
+      strays.insert(fmt::format("source [{}]", model::plain_name(signal)));
   const auto count = strays.size();
   if (count > named_max)
     strays.erase(std::next(strays.begin(), named_max), strays.end());

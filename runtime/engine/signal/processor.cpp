@@ -12,6 +12,7 @@
 #include "runtime/engine/signal/retention.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/signal/search.hpp"
+#include "runtime/engine/signal/source/index.hpp"
 #include "runtime/engine/signal/source/rules.hpp"
 #include "runtime/engine/signal/unblocked.hpp"
 #include "runtime/engine/signal/withdrawal.hpp"
@@ -208,6 +209,8 @@ public:
   status on(const count_source_rejections& request) {
     return change_source(mem_.name(), request, ctx_, out_);
   }
+
+  status on(const record_uses&) { return index_stored_source(mem_.name(), *ctx_.rows, out_); }
 
   status on(const ask_values& request) {
     auto response = payload_value(mem_.name(), request, ctx_);

@@ -2,6 +2,7 @@
 #include "runtime/engine/views/projects/usage.hpp"
 #include "runtime/engine/views/survey/failures.hpp"
 #include "test/scenario/lists/list_world.hpp"
+#include "test/scenario/lists/metered_rows.hpp"
 
 using namespace tutti;
 using namespace tutti::engine;
@@ -10,40 +11,6 @@ using namespace tutti::scenario;
 namespace {
 
 namespace survey = engine::views::survey;
-
-/// Counts each lookup, seek and row.
-class metered_rows : public row_reader {
-public:
-  using visitor = std::function<bool(std::string_view, std::string_view)>;
-
-  metered_rows(const row_reader& rows, std::size_t& reads) : rows_(rows), reads_(reads) {}
-
-  result<std::optional<std::string>> get(std::string_view key) const override {
-    ++reads_;
-    return rows_.get(key);
-  }
-
-  status scan(std::string_view from, std::string_view to, const visitor& visit) const override {
-    return rows_.scan(from, to, counting(visit));
-  }
-
-  status scan_back(std::string_view from, std::string_view to,
-                   const visitor& visit) const override {
-    return rows_.scan_back(from, to, counting(visit));
-  }
-
-private:
-  visitor counting(const visitor& visit) const {
-    ++reads_;
-    return [&](auto key, auto value) {
-      ++reads_;
-      return visit(key, value);
-    };
-  }
-
-  const row_reader& rows_;
-  std::size_t& reads_;
-};
 
 /// The first is `team50`, in the middle of the others.
 void add_projects(list_world& w, int count) {

@@ -3,7 +3,6 @@
 #include "runtime/access/project_rights.hpp"
 #include "runtime/access/rules.hpp"
 #include "runtime/engine/views/catalog/catalog.hpp"
-#include "runtime/engine/views/lists/attention_pages.hpp"
 #include "runtime/engine/views/search/run_filter.hpp"
 #include "runtime/engine/views/search/timeline.hpp"
 #include "runtime/engine/views/search/workflow_groups.hpp"

@@ -1,6 +1,8 @@
+#include "runtime/engine/census/state.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/signal/source/decode.hpp"
+#include "runtime/engine/signal/source/index.hpp"
 #include "runtime/engine/signal/source/state.hpp"
 #include "runtime/engine/signal/state.hpp"
 #include "runtime/model/stored.hpp"
@@ -27,7 +29,7 @@ constexpr std::int64_t topic_size = 12;
 /// messages and move the cursor back, while checks from before are still being committed.
 ///
 /// Each message that the cursor has passed is an event or is kept, and neither of them twice. The
-/// totals count the kept messages.
+/// totals count the kept messages, and the index rows follow from the source.
 ///
 /// `dropped-messages` makes every unreadable message appear to be kept already.
 class sources_feature final : public feature {
@@ -47,6 +49,7 @@ public:
     const auto source = state();
     if (!source)
       return violation("the source is gone");
+    check_index(*source);
     note_events();
     const auto kept = kept_numbers(*source);
     count("events", static_cast<int>(events_.size()));
@@ -68,6 +71,21 @@ private:
   std::optional<engine::source_state> state() const {
     auto stored = engine::read_source_state(reader().of(signal()), topic_signal);
     return stored ? std::move(*stored) : std::nullopt;
+  }
+
+  void check_index(const engine::source_state& source) const {
+    const auto& shard = reader().of(signal());
+    std::set<std::string> stored;
+    auto prefix = engine::rows::source_facet_prefix(engine::source_facet::owner);
+    prefix.pop_back();
+    std::ignore = shard.scan(prefix, prefix + '\xff', [&](std::string_view key, std::string_view) {
+      if (key.ends_with('\0' + source.definition.signal + '\0'))
+        stored.emplace(key);
+      return true;
+    });
+    const auto is_required = engine::load_census({}, shard).value().state.has_use_index;
+    if ((is_required || !stored.empty()) && stored != engine::source_index_keys(source))
+      violation("the index rows differ from the source");
   }
 
   bool is_complete() const override { return looks_left_ == 0; }

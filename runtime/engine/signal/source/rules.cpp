@@ -8,6 +8,7 @@
 #include "runtime/engine/signal/source/check.hpp"
 #include "runtime/engine/signal/source/decode.hpp"
 #include "runtime/engine/signal/source/findings.hpp"
+#include "runtime/engine/signal/source/index.hpp"
 #include "runtime/engine/signal/source/kept_messages.hpp"
 #include "runtime/engine/signal/source/state.hpp"
 #include "runtime/model/sources/types.hpp"
@@ -50,11 +51,12 @@ void erase_source_due(const source_state& source, outcome& out) {
     out.rows.push_back({rows::source_due(source), std::nullopt});
 }
 
-void write_source(const source_state& source, outcome& out) {
+status write_source(const source_state& source, const surroundings& ctx, outcome& out) {
   out.rows.push_back({rows::source(source.definition.signal), model::encode(source)});
   if (source.status.next_check != 0)
     out.rows.push_back({rows::source_due(source), std::string{}});
   out.answer = workflow_acted{source.definition.signal, source.definition.version, {}};
+  return update_source_index(source.definition.signal, &source, ctx, out);
 }
 
 status erase_source_cursor(const std::string& signal, const row_reader& reader, outcome& out) {
@@ -214,8 +216,7 @@ status change_source(const std::string& signal, const put_source& request, const
   constexpr std::int64_t fences_per_ms = 1000;
   source.status.fence = std::max(before ? before->status.fence + 1 : 1, ctx.now * fences_per_ms);
   source.status.next_check = source.definition.every_ms == 0 ? 0 : ctx.now;
-  write_source(source, out);
-  return unit{};
+  return write_source(source, ctx, out);
 }
 
 status change_source(const std::string& signal, const delete_source& request,
@@ -232,6 +233,7 @@ status change_source(const std::string& signal, const delete_source& request,
     return unit{};
   }
   erase_source_due(*stored, out);
+  TUTTI_TRY(update_source_index(signal, nullptr, ctx, out));
   out.rows.push_back({rows::source(signal), std::nullopt});
   out.answer = workflow_acted{signal, stored->definition.version, {}};
   if (!request.retires)
@@ -276,8 +278,7 @@ status change_source(const std::string& signal, const commit_source& request,
   if (is_polled)
     progress.next_check = request.more && failure.empty() ? ctx.now
                                                           : next_source_check(source, ctx.now);
-  write_source(source, out);
-  return unit{};
+  return write_source(source, ctx, out);
 }
 
 status change_source(const std::string& signal, const seek_source& request,
@@ -301,8 +302,7 @@ status change_source(const std::string& signal, const seek_source& request,
   source.status.replay_through = request.replay ? newest_event : 0;
   ++source.status.fence;
   make_source_due(source, ctx.now, out);
-  write_source(source, out);
-  return unit{};
+  return write_source(source, ctx, out);
 }
 
 status change_source(const std::string& signal, const review_source_messages& request,
@@ -329,8 +329,7 @@ status change_source(const std::string& signal, const review_source_messages& re
   // It may have failed for lack of capacity.
   if (rewinds || source.status.failure_count > 0)
     make_source_due(source, ctx.now, out);
-  write_source(source, out);
-  return unit{};
+  return write_source(source, ctx, out);
 }
 
 status change_source(const std::string& signal, const count_source_rejections& request,
@@ -347,8 +346,7 @@ status change_source(const std::string& signal, const count_source_rejections& r
   streak.cause = request.cause;
   progress.rejection_count += request.count;
   progress.last_rejection = ctx.now;
-  write_source(**stored, out);
-  return unit{};
+  return write_source(**stored, ctx, out);
 }
 
 } // namespace tutti::engine

@@ -121,6 +121,22 @@ result<std::vector<std::string>> due_sources(const row_reader& reader, std::stri
   return pause ? std::vector<std::string>{} : signals;
 }
 
+result<std::vector<std::string>> all_due_sources(const row_reader& reader, time_ms now) {
+  std::vector<std::string> signals;
+  auto next_type = source_key('d').key;
+  const auto visit = [&](std::string_view key, std::string_view) {
+    const auto type_end = key.find('\0');
+    if (std::cmp_greater(rows::read_number(key, type_end + 1), now))
+      next_type = std::string{key.substr(0, type_end)} + '\1';
+    else
+      signals.emplace_back(key.substr(type_end + 1 + sizeof now));
+    return next_type.empty();
+  };
+  while (!next_type.empty())
+    TUTTI_TRY(reader.scan(std::exchange(next_type, {}), source_key('e').key, visit));
+  return signals;
+}
+
 result<std::optional<source_check>> read_due_check(const row_reader& reader,
                                                    std::string_view signal, time_ms now) {
   auto source = TUTTI_TRY(read_source_state(reader, signal));

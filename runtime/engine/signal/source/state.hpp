@@ -161,6 +161,9 @@ status scan_sources(const row_reader& reader, std::string_view after,
 result<std::vector<std::string>> due_sources(const row_reader& reader, std::string_view worker_type,
                                              time_ms now);
 
+/// The same for all types, and also while the cluster is paused.
+result<std::vector<std::string>> all_due_sources(const row_reader& reader, time_ms now);
+
 /// Nothing if the source is gone or no longer due.
 result<std::optional<source_check>> read_due_check(const row_reader& reader,
                                                    std::string_view signal, time_ms now);

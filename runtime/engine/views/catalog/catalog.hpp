@@ -22,7 +22,7 @@ struct catalog_query {
 json_result data_catalog(const shard_reader& from, const catalog_query& query);
 
 /// @param focus `signal:NAME` or `dataset:NAMESPACE/NAME`
-/// @param cursor if set, the producers and consumers are a page by workflow
+/// @param cursor if set, the producers, consumers, checks and status are of a page of workflows
 json_result data_catalog_entry(const shard_reader& from, const std::string& focus, time_ms now,
                                const std::optional<std::string>& cursor = {});
 

@@ -85,42 +85,85 @@ void data_links::add_uses(const std::string& signal, linked_data& found) {
     add_signal_user(read, id, signal, found);
 }
 
-void data_links::add_write(const std::string& workflow_id, const dataset_link& link,
-                           linked_data& found) {
+void data_links::add_link(const std::string& id, const dataset_link& link, linked_data& found) {
+  // What a writer says replaces what a reader says.
+  const auto take = [&](std::string& known, const std::string& next) {
+    if (!next.empty() && (known.empty() || link.writes))
+      known = next;
+  };
+  (link.writes ? found.producers : found.consumers)[id].insert(link.step_id);
+  take(found.table, link.dataset.table);
+  take(found.description, link.dataset.description);
+  if (link.dataset.is_checked)
+    found.checkers[subject_of(link.dataset)][id].insert(link.step_id);
+  if (!link.writes)
+    return;
   found.update_time = std::max(found.update_time, link.time);
   if (const auto& inputs = link.dataset.inputs)
     found.inputs.insert(inputs->begin(), inputs->end());
-  found.signals.merge(signals_of_write(*this, workflow_id, link.step_id));
+  found.signals.merge(signals_of_write(*this, id, link.step_id));
 }
 
 void data_links::add_links(const model::dataset& dataset, linked_data& found) {
-  // What a writer says replaces what a reader says.
-  const auto take = [](std::string& known, const std::string& next, bool writes) {
-    if (!next.empty() && (known.empty() || writes))
-      known = next;
+  const auto add_workflows = [&](facet kind, const std::string& name) {
+    for (const auto& id : workflows_of(kind, name, found.is_incomplete))
+      for (const auto& link : read.datasets(id, dataset.name))
+        if (link.dataset.id() == dataset)
+          add_link(id, link, found);
   };
-  for (const auto& id : workflows_of(facet::dataset, dataset.name, found.is_incomplete))
-    for (const auto& link : read.datasets(id, dataset.name)) {
-      if (link.dataset.id() != dataset)
-        continue;
-      (link.writes ? found.producers : found.consumers)[id].insert(link.step_id);
-      take(found.table, link.dataset.table, link.writes);
-      take(found.description, link.dataset.description, link.writes);
-      if (link.dataset.is_checked)
-        found.checkers[subject_of(link.dataset)][id].insert(link.step_id);
-      if (link.writes)
-        add_write(id, link, found);
-    }
+  add_workflows(facet::dataset, dataset.name);
+  // Many readers must not hide the writers.
+  if (found.is_incomplete && !found.table.empty())
+    add_workflows(facet::table, found.table);
+}
+
+void data_links::add_signal_links(const std::string& id, const std::string& name,
+                                  linked_data& found) {
+  auto steps = writers_before(*this, id, name);
+  if (const auto own = found.producers.find(id); own != found.producers.end())
+    steps.insert(own->second.begin(), own->second.end());
+  for (const auto& link : read.datasets(id)) {
+    if (link.dataset.table != name
+        && (!steps.contains(link.step_id)
+            || (model::is_table_signal(name) && !link.dataset.table.empty())))
+      continue;
+    if (link.dataset.is_checked)
+      found.checkers[subject_of(link.dataset)][id].insert(link.step_id);
+    if (link.writes && link.dataset.table == name)
+      found.producers[id].insert(link.step_id);
+    // A dataset would lead from an environment to production.
+    if (link.writes && model::environment_of(name).empty()
+        && found.datasets.size() < catalog_workflows_max)
+      found.datasets.insert(link.dataset.id());
+  }
+}
+
+void data_links::add_to_page(const std::string& id, const std::string& signal,
+                             const model::dataset& dataset, linked_data& found) {
+  const auto is_signal = dataset.name.empty();
+  const auto writes_table = [&](const dataset_link& link) {
+    return link.writes && link.dataset.table == signal;
+  };
+  if (!signal.empty())
+    add_signal_user(read, id, signal, found);
+  if (is_signal
+      && (found.producers.contains(id) || std::ranges::any_of(read.datasets(id), writes_table)))
+    add_signal_links(id, signal, found);
+  for (const auto& link : read.datasets(id))
+    if (!is_signal && link.dataset.id() == dataset)
+      add_link(id, link, found);
+    else if (link.dataset.is_checked && found.datasets.contains(link.dataset.id()))
+      found.checkers[subject_of(link.dataset)][id].insert(link.step_id);
 }
 
 page_end data_links::add_page(const std::string& signal, const model::dataset& dataset,
                               const std::string& cursor, linked_data& found) {
-  const auto is_signal = dataset.name.empty();
   merged_scan scan{read};
   scan.add_workflows(rows::facet_prefix(facet::signal, signal), {}, after_name(cursor));
-  scan.add_workflows(is_signal ? rows::facet_prefix(facet::table, signal)
-                               : rows::facet_prefix(facet::dataset, dataset.name),
-                     {}, after_name(cursor));
+  if (dataset.name.empty())
+    scan.add_workflows(rows::facet_prefix(facet::table, signal), {}, after_name(cursor));
+  for (const auto& related : found.datasets)
+    scan.add_workflows(rows::facet_prefix(facet::dataset, related.name), {}, after_name(cursor));
   std::size_t count = 0;
   return page_by_name(read, scan, [&](const merged_scan::item& row) {
     const auto id = row.id();
@@ -128,11 +171,7 @@ page_end data_links::add_page(const std::string& signal, const model::dataset& d
       return page_step::skipped;
     if (++count > catalog_workflows_max)
       return page_step::full;
-    if (!signal.empty())
-      add_signal_user(read, id, signal, found);
-    for (const auto& link : read.datasets(id))
-      if (is_signal ? link.writes && link.dataset.table == signal : link.dataset.id() == dataset)
-        (link.writes ? found.producers : found.consumers)[id].insert(link.step_id);
+    add_to_page(id, signal, dataset, found);
     return page_step::listed;
   });
 }
@@ -155,25 +194,9 @@ linked_data data_links::of_signal(const std::string& name) {
   if (model::is_table_signal(name))
     for (const auto& id : workflows_of(facet::table, name, found.is_incomplete))
       announcers.try_emplace(id);
-  for (auto& [id, steps] : announcers)
-    steps.merge(writers_before(*this, id, name));
-  for (const auto& [id, steps] : announcers)
-    for (const auto& link : read.datasets(id)) {
-      if (link.dataset.table != name
-          && (!steps.contains(link.step_id)
-              || (model::is_table_signal(name) && !link.dataset.table.empty())))
-        continue;
-      if (link.dataset.is_checked)
-        found.checkers[subject_of(link.dataset)][id].insert(link.step_id);
-      if (link.writes && link.dataset.table == name)
-        found.producers[id].insert(link.step_id);
-      if (link.writes && found.datasets.size() < catalog_workflows_max)
-        found.datasets.insert(link.dataset.id());
-    }
+  for (const auto& announcer : announcers)
+    add_signal_links(announcer.first, name, found);
   found.is_incomplete = found.is_incomplete || found.datasets.size() == catalog_workflows_max;
-  // A dataset would lead from an environment to production.
-  if (!model::environment_of(name).empty())
-    found.datasets.clear();
   linked_data written{.checkers = std::move(found.checkers)};
   for (const auto& dataset : found.datasets)
     add_links(dataset, written);

@@ -33,7 +33,8 @@ public:
 
   linked_data of_signal(const std::string& name);
   linked_data of_dataset(const model::dataset& dataset);
-  /// Adds the producers and consumers after the cursor. One of signal and dataset can be empty.
+  /// Adds the workflows after the cursor. One of signal and dataset can be empty.
+  /// @pre `found` has the datasets of the entry
   page_end add_page(const std::string& signal, const model::dataset& dataset,
                     const std::string& cursor, linked_data& found);
   std::vector<std::string> workflows_of(facet kind, const std::string& name, bool& is_incomplete);
@@ -44,7 +45,11 @@ public:
 private:
   void add_uses(const std::string& signal, linked_data& found);
   void add_links(const model::dataset& dataset, linked_data& found);
-  void add_write(const std::string& workflow_id, const dataset_link& link, linked_data& found);
+  void add_link(const std::string& id, const dataset_link& link, linked_data& found);
+  /// The datasets and checks of a workflow that announces the signal, or writes its table.
+  void add_signal_links(const std::string& id, const std::string& name, linked_data& found);
+  void add_to_page(const std::string& id, const std::string& signal, const model::dataset& dataset,
+                   linked_data& found);
 };
 
 } // namespace tutti::engine::views::survey

@@ -80,10 +80,9 @@ linked_data catalog_entries::links_of(const lineage_node& node) {
     return found;
   }
   auto found = links_.of_dataset({.name_space = node.name_space, .name = node.name});
-  for (const auto& source : lineage_.sources())
-    if (source.status.dataset_name == node.name
-        && source.status.dataset_namespace == node.name_space)
-      found.signals.insert(source.definition.signal);
+  for (const auto* source : lineage_.watchers({node.name}))
+    if (source->status.dataset_namespace == node.name_space)
+      found.signals.insert(source->definition.signal);
   std::erase_if(found.signals, [this](const auto& name) { return !read_.from.shows_signal(name); });
   return found;
 }
@@ -131,15 +130,18 @@ void catalog_entries::put_workflows(json::object& out, const linked_data& found,
 void catalog_entries::put_page(json::object& entry, const lineage_node& node,
                                const std::string& cursor) {
   auto whole = links_of(node);
-  linked_data page{.signals = std::move(whole.signals)};
+  linked_data page{.signals = std::move(whole.signals), .datasets = std::move(whole.datasets)};
   const auto table = !whole.table.empty() && read_.from.shows_signal(whole.table) ? whole.table
                                                                                   : "";
   const auto end = node.is_signal()
                      ? links_.add_page(node.name, {}, cursor, page)
                      : links_.add_page(table, {.name_space = node.name_space, .name = node.name},
                                        cursor, page);
+  std::erase_if(page.signals, [this](const auto& name) { return !read_.from.shows_signal(name); });
+  page.is_incomplete = page.datasets.size() == catalog_workflows_max;
+  links_.reads = 0;
   put_workflows(entry, page, catalog_workflows_max);
-  put_failed_dates(entry, page);
+  put_status(entry, page, catalog_workflows_max);
   entry["page_info"] = page_of({}, end.cursor, end.more).at("page_info");
 }
 
@@ -225,6 +227,16 @@ std::string_view catalog_entries::status_of(const json::object& entry, const lin
   return counts.at("warned") != 0 ? "check_warned" : "ok";
 }
 
+void catalog_entries::put_status(json::object& out, linked_data& found, std::size_t count) {
+  put_freshness(out, found);
+  const auto checks = checks_of(found);
+  put_checks(out, checks, count);
+  const auto has_failed_dates = put_failed_dates(out, found);
+  out["status"] = text(status_of(out, found, has_failed_dates));
+  out["incomplete"] = found.is_incomplete || checks.is_incomplete
+                      || (count == catalog_workflows_max && checks.results.size() > count);
+}
+
 std::optional<json::object> catalog_entries::json_of(const lineage_node& node, bool is_detailed) {
   if (node.is_signal() && !read_.from.shows_signal(node.name))
     return std::nullopt;
@@ -242,13 +254,7 @@ std::optional<json::object> catalog_entries::json_of(const lineage_node& node, b
     out["related"] = dataset_names_json(found.datasets, count);
   else
     put_dataset_fields(out, found, count);
-  put_freshness(out, found);
-  const auto checks = checks_of(found);
-  put_checks(out, checks, count);
-  const auto has_failed_dates = put_failed_dates(out, found);
-  out["status"] = text(status_of(out, found, has_failed_dates));
-  out["incomplete"] = found.is_incomplete || checks.is_incomplete
-                      || (is_detailed && checks.results.size() > count);
+  put_status(out, found, count);
   return out;
 }
 

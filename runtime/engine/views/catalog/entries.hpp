@@ -24,7 +24,7 @@ public:
   /// have only their first elements.
   std::optional<json::object> json_of(const lineage_node& node, bool is_detailed);
 
-  /// Replaces the producers and consumers of the node's entry with those after the cursor.
+  /// Limits the node's entry, with its checks and status, to a page of workflows.
   void put_page(json::object& entry, const lineage_node& node, const std::string& cursor);
 
   /// False for a table that nobody has declared or named as a signal.
@@ -42,6 +42,7 @@ private:
   bool has_dated_partitions(const std::string& signal);
   bool put_failed_dates(json::object& out, linked_data& found);
   void put_freshness(json::object& out, const linked_data& found);
+  void put_status(json::object& out, linked_data& found, std::size_t count);
   check_list checks_of(const linked_data& found);
   std::string_view status_of(const json::object& entry, const linked_data& found,
                              bool has_failed_dates);

@@ -6,6 +6,7 @@
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/signal/source/check.hpp"
 #include "runtime/engine/signal/source/decode.hpp"
+#include "runtime/engine/signal/source/index.hpp"
 #include "runtime/engine/signal/source/rules.hpp"
 #include "runtime/engine/views/catalog/unwritten_tables.hpp"
 #include "runtime/engine/views/lists/name_pages.hpp"
@@ -29,9 +30,6 @@ inline constexpr std::string_view source_unhealthy = "source_unhealthy";
 namespace tutti::engine::views {
 
 namespace {
-
-/// For this long, an unreadable message or a warning is a problem.
-constexpr std::int64_t source_problem_shown_ms = std::int64_t{24} * 3600 * 1000;
 
 std::string last_good_check_text(const source_status& progress) {
   if (progress.last_success == 0)

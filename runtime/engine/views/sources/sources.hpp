@@ -6,7 +6,6 @@
 
 #include <boost/json/fwd.hpp>
 
-#include <limits>
 #include <optional>
 #include <string>
 #include <vector>
@@ -18,9 +17,8 @@ using source_view = source_state;
 result<std::optional<source_view>> find_source(const shard_reader& from, const std::string& signal);
 
 /// The first `count` sources after `after` that the caller may view, sorted by signal.
-result<std::vector<source_view>>
-all_sources(const shard_reader& from, const std::string& after = {},
-            std::size_t count = std::numeric_limits<std::size_t>::max());
+result<std::vector<source_view>> all_sources(const shard_reader& from, const std::string& after,
+                                             std::size_t count);
 
 boost::json::object source_json(const source_view& source, time_ms now);
 

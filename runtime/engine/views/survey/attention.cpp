@@ -1,19 +1,15 @@
-#include "runtime/base/shell_word.hpp"
 #include "runtime/base/wait_reasons.hpp"
 #include "runtime/cron/due.hpp"
 #include "runtime/engine/breakpoint/state.hpp"
-#include "runtime/engine/state/pause.hpp"
 #include "runtime/engine/state/retention_policy.hpp"
-#include "runtime/engine/views/partitions/declared_signals.hpp"
-#include "runtime/engine/views/sinks.hpp"
-#include "runtime/engine/views/sources/sources.hpp"
+#include "runtime/engine/views/attention/failed_workflows.hpp"
+#include "runtime/engine/views/attention/other_problems.hpp"
+#include "runtime/engine/views/lists/key_cursor.hpp"
 #include "runtime/engine/views/survey/approvals.hpp"
-#include "runtime/engine/views/survey/failures.hpp"
 #include "runtime/engine/views/survey/forecast.hpp"
 #include "runtime/engine/views/survey/key_problems.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
 #include "runtime/model/calendars/workflow_calendar.hpp"
-#include "runtime/model/environments/names.hpp"
 
 #include <algorithm>
 #include <set>
@@ -25,29 +21,33 @@ namespace {
 
 /// A start is promised within a minute, so a shorter wait needs nobody.
 constexpr std::int64_t patience_ms = 60'000;
-/// Runs in progress whose steps one answer reads: overdue ones, then the oldest.
+/// Runs in progress whose steps the summary reads: overdue ones, then the oldest.
 constexpr std::size_t inspected_max = 100;
+constexpr std::size_t inspected_per_page_max = 250;
 constexpr std::size_t inspected_per_workflow_max = 5;
 
-class attention_list {
+class attention_checks {
 public:
-  attention_list(const shard_reader& from, const query& asked) : read_(from), asked_(asked) {}
+  attention_checks(const shard_reader& from, const query& asked, std::optional<std::string> start)
+    : list_(from, asked, std::move(start)) {}
 
   json_result make(const json::array& platform) {
-    add_cluster_pause();
-    add_platform_problems(platform);
-    add_failures();
+    add_cluster_pause(list_);
+    add_platform_problems(list_, platform);
+    add_failed_workflows(list_);
     for (const auto* result : {"failure", "success"})
       each_workflow(rows::facet_prefix(facet::failed_hook, result),
                     [&](auto& x, auto& at) { add_failed_hook(x, at); });
-    add_sources();
-    each_workflow(rows::facet_prefix(facet::calendar),
-                  [&](auto& x, auto&) { add_expiring_calendar(x); });
-    add_late_signals();
-    add_sinks();
+    add_source_problems(list_);
+    each_workflow(
+      rows::facet_prefix(facet::calendar), [&](auto& x, auto&) { add_expiring_calendar(x); },
+      visits_max);
+    add_late_signals(list_);
+    add_sink_problems(list_);
     add_unfinished();
     add_approvals();
-    each_workflow(rows::facet_prefix(facet::expected), [&](auto& x, auto&) { add_missed(x); });
+    each_workflow(
+      rows::facet_prefix(facet::expected), [&](auto& x, auto&) { add_missed(x); }, visits_max);
     each_workflow("b", [&](auto& x, auto& at) { add_held(x, at); });
     each_workflow(rows::facet_prefix(facet::paused), [&](auto& x, auto&) { add_paused(x); });
     each_workflow(rows::facet_prefix(facet::dropped_signals),
@@ -56,15 +56,7 @@ public:
                   [&](auto& x, auto&) { add_key_problems(x); });
     each_workflow(rows::facet_prefix(facet::retention_grace),
                   [&](auto& x, auto&) { add_retention_grace(x); });
-    json::object counts{{"attention", listed_.size()}, {"running", running_}, {"queued", queued_}};
-    for (auto& element : elements_) {
-      auto& out = element.as_object();
-      reasons::rename_in_command(out, text_in(out, "workflow_id"), text_in(out, "renamed_to"));
-    }
-    return read_.finish(json::object{{"now", asked_.now},
-                                     {"incomplete", incomplete_},
-                                     {"counts", std::move(counts)},
-                                     {"elements", std::move(elements_)}});
+    return list_.finish();
   }
 
 private:
@@ -72,108 +64,23 @@ private:
 
   /// Visits the first `per_workflow` rows of each matching workflow in an index.
   void each_workflow(const std::string& prefix, const visitor& visit,
-                     std::size_t per_workflow = 1) {
-    merged_scan scan{read_};
+                     std::size_t rows_max = attention_rows_max, std::size_t per_workflow = 1) {
+    auto scan = list_.open_scan();
     // A paused attempt is in the shard of its step.
     if (prefix == "b")
-      scan.add_names(prefix, scope_of_steps(read_, asked_.filter));
+      scan.add_names(prefix, scope_of_steps(read_, asked_.filter), list_.start());
     else
-      scan.add_workflows(prefix, asked_.filter);
+      scan.add_workflows(prefix, asked_.filter, list_.start());
     std::map<std::string, std::size_t> seen;
-    while (const auto at = scan.next()) {
-      const auto id = at->id();
+    list_.each_row(scan, rows_max, [&](const merged_scan::item& at) {
+      const auto id = at.id();
       const auto state = read_.is_watched(id, asked_.filter) ? read_.workflow(id) : std::nullopt;
       if (state)
-        visit(*state, *at);
-      if (!state || ++seen[id] == per_workflow)
-        scan.skip_id(*at);
-    }
-    incomplete_ = incomplete_ || scan.more();
-  }
-
-  /// Counts an element. Gives it to be filled unless the list is full or has it.
-  json::object* add(std::string_view kind, const std::string& id, time_ms since) {
-    if (!listed_.emplace(kind, id).second || elements_.size() == asked_.first)
-      return nullptr;
-    json::object out{{"kind", text(kind)}, {"workflow_id", text(id)}};
-    add_catalog_fields(out, read_.entry(id));
-    put_time(out, "since", since);
-    return &elements_.emplace_back(std::move(out)).as_object();
-  }
-
-  static void fill(json::object* out, const json::object& members) {
-    if (out)
-      for (const auto& x : members)
-        (*out)[x.key()] = x.value();
-  }
-
-  /// The pause blocks every workflow, so it is listed for all callers and with any filter.
-  void add_cluster_pause() {
-    // Shard 0 is resumed last.
-    const auto row = read_.take(read_.from.rows(0).get(pause_key));
-    if (!row || !row->has_value())
-      return;
-    listed_.emplace("cluster_paused", "");
-    if (elements_.size() < asked_.first)
-      elements_.push_back(
-        json::object{{"kind", "cluster_paused"},
-                     {"workflow_id", ""},
-                     {"message", "the cluster is paused after a restore, so no work runs"},
-                     {"command", "tutti cluster resume"}});
-  }
-
-  /// A signal has no workflow, tag or owner, so those filters leave it out.
-  void add_late_signals() {
-    constexpr std::size_t declarations_max = 1000;
-    const auto& filter = asked_.filter;
-    if (!filter.workflow.empty() || !filter.tag.empty() || !filter.owner.empty())
-      return;
-    const auto declarations = list_declarations(read_, {}, declarations_max);
-    incomplete_ = incomplete_ || declarations.size() == declarations_max;
-    for (const auto& declaration : declarations) {
-      const auto& signal = declaration.name;
-      const auto late = signal.find(filter.part) != std::string::npos
-                          ? lateness_of(read_, declaration, asked_.now)
-                          : std::nullopt;
-      if (!late || model::environment_of(signal) != filter.environment)
-        continue;
-      listed_.emplace("late_signal", signal);
-      if (elements_.size() < asked_.first)
-        elements_.push_back(json::object{{"kind", "late_signal"},
-                                         {"workflow_id", ""},
-                                         {"subject", signal},
-                                         {"since", late->since},
-                                         {"message", late->message},
-                                         {"command", "tutti partitions " + shell_operand(signal)}});
-    }
-  }
-
-  /// Only for callers who may view the whole cluster, except the tokens, which are the caller's.
-  void add_platform_problems(const json::array& problems) {
-    if (asked_.filter != workflow_filter{})
-      return;
-    for (const auto& problem : problems) {
-      if (read_.from.visible && problem.at("kind") != "token")
-        continue;
-      listed_.emplace("platform", std::to_string(listed_.size()));
-      if (elements_.size() < asked_.first)
-        elements_.push_back(problem);
-    }
-  }
-
-  void add_failures() {
-    auto failures = find_open_failures(read_, asked_);
-    incomplete_ = failures.incomplete;
-    std::vector<known_run> newest;
-    std::map<std::string, std::int64_t> counts;
-    for (auto& run : failures.runs)
-      if (++counts[run.name.workflow_id] == 1)
-        newest.push_back(std::move(run));
-    for (const auto& run : newest)
-      if (auto* out = add("failed", run.name.workflow_id, run.summary.end_time)) {
-        fill(out, explained_json(read_, run));
-        (*out)["count"] = counts[run.name.workflow_id];
-      }
+        visit(*state, at);
+      if (!state || ++seen[id] >= per_workflow)
+        scan.skip_id(at);
+      return state.has_value();
+    });
   }
 
   /// Listed for as long as a failed run would be, or until the same hooks succeed.
@@ -186,7 +93,7 @@ private:
             && (state.active_version == 0 || state.last_ended_instance != last->instance_id))
         || read_.was_restarted(run->name))
       return;
-    auto* out = add("hook_failed", id, run->summary.end_time);
+    auto* out = list_.add("hook_failed", id, run->summary.end_time);
     if (!out)
       return;
     fill(out, brief_json(*run));
@@ -203,78 +110,30 @@ private:
                {"command", text("tutti why " + id + "/" + std::to_string(last->instance_id))}});
   }
 
-  /// A source belongs to no workflow, so filters for workflows leave it out.
-  void add_sources() {
-    const auto& filter = asked_.filter;
-    if (!filter.workflow.empty() || !filter.tag.empty())
-      return;
-    const auto sources = all_sources(read_.from);
-    incomplete_ = incomplete_ || !sources;
-    if (!sources)
-      return;
-    for (const auto& source : *sources) {
-      const auto& signal = source.definition.signal;
-      const auto problem = problem_of(source, asked_.now);
-      if (!problem || signal.find(filter.part) == std::string::npos
-          || model::environment_of(signal) != filter.environment
-          || (!filter.owner.empty() && filter.owner != source.definition.owner))
-        continue;
-      listed_.emplace("source", signal);
-      if (elements_.size() < asked_.first)
-        elements_.push_back(json::object{{"kind", "source"},
-                                         {"workflow_id", ""},
-                                         {"source", signal},
-                                         {"owner", source.definition.owner},
-                                         {"since", problem->since},
-                                         {"message", problem->message},
-                                         {"command", "tutti source show " + shell_word(signal)}});
-    }
-  }
-
-  /// Only for callers who may view the whole cluster.
-  void add_sinks() {
-    if (read_.from.visible || asked_.filter != workflow_filter{})
-      return;
-    const auto sinks = all_sinks(read_.from, asked_.now);
-    incomplete_ = incomplete_ || !sinks;
-    if (!sinks)
-      return;
-    for (const auto& sink : *sinks) {
-      const auto problem = problem_of(sink, asked_.now);
-      if (!problem)
-        continue;
-      listed_.emplace("sink", sink.definition.name);
-      if (elements_.size() < asked_.first)
-        elements_.push_back(json::object{{"kind", "sink"},
-                                         {"workflow_id", ""},
-                                         {"sink", sink.definition.name},
-                                         {"since", problem->since},
-                                         {"message", problem->message},
-                                         {"command", "tutti sink list"}});
-    }
-  }
-
   bool is_overdue(const run_summary& x) const { return x.due_time != 0 && x.due_time < asked_.now; }
 
   /// The oldest runs of each workflow, and the heads of queues that wait too long.
   std::vector<known_run> unfinished_runs() {
     std::vector<known_run> out;
-    std::string counted;
     const auto running = [&](const workflow_state& x, const merged_scan::item& at) {
-      if (std::exchange(counted, x.workflow_id) != x.workflow_id)
-        running_ += x.active_count;
-      if (auto run = read_.run_at(at.key))
-        out.push_back(std::move(*run));
+      list_.count_runs(x);
+      // Without a deadline, only an inspection finds a problem.
+      if (out.size() < visits_max || x.snapshot.properties.due)
+        if (auto run = read_.run_at(at.key))
+          out.push_back(std::move(*run));
     };
-    each_workflow("A", running, inspected_per_workflow_max);
-    each_workflow("Q", [&](const workflow_state& x, const merged_scan::item& at) {
-      queued_ += x.queued_count;
+    const auto queued = [&](const workflow_state& x, const merged_scan::item& at) {
+      list_.count_runs(x);
       auto run = read_.run_at(at.key);
       if (run
           && (is_overdue(run->summary)
               || (!x.paused && asked_.now - planned_start(run->summary) > patience_ms)))
         out.push_back(std::move(*run));
-    });
+    };
+    const auto rows_max = list_.is_page() ? inspected_per_page_max : attention_rows_max;
+    each_workflow("A", running, rows_max, inspected_per_workflow_max);
+    each_workflow("Q", queued, rows_max);
+    std::erase_if(out, [this](const known_run& x) { return !list_.covers(x.name.workflow_id); });
     std::ranges::sort(out, {}, [&](const known_run& x) {
       return std::pair{!is_overdue(x.summary), x.summary.create_time};
     });
@@ -295,30 +154,35 @@ private:
     return slow && run.due_time == 0 && !awaits_person ? start + usual : 0;
   }
 
+  void add_late(const known_run& run, const json::object& told) {
+    if (const auto since = late_since(run.summary, told); since != 0)
+      fill(list_.add("late", run.name.workflow_id, since), told);
+  }
+
   void add_unfinished() {
     const auto all = unfinished_runs();
-    incomplete_ = incomplete_ || all.size() > inspected_max;
+    const auto inspected = list_.is_page() ? all.size() : std::min(all.size(), inspected_max);
+    if (inspected < all.size())
+      list_.mark_incomplete();
     std::vector<json::object> told;
-    std::vector<std::optional<stall>> stalls(all.size());
-    for (const auto& run : all) {
-      told.push_back(told.size() < inspected_max ? explained_json(read_, run, &stalls[told.size()])
-                                                 : brief_json(run));
+    std::vector<std::optional<stall>> stalls(inspected);
+    for (const auto& run : std::span{all}.first(inspected)) {
+      told.push_back(explained_json(read_, run, &stalls[told.size()]));
       const auto* so_far = told.back().if_contains("progress");
       const auto failed = so_far ? number_in(so_far->as_object(), "failed") : 0;
-      if (auto* out = failed > 0 ? add("failing", run.name.workflow_id, 0) : nullptr) {
+      if (auto* out = failed > 0 ? list_.add("failing", run.name.workflow_id, 0) : nullptr) {
         fill(out, told.back());
         (*out)["count"] = failed;
       }
     }
     for (const auto reason : recorded_stall_reasons())
       add_recorded_stalls(reason);
-    for (std::size_t i = 0; i < all.size(); ++i)
+    for (std::size_t i = 0; i < inspected; ++i)
       if (stalls[i])
         fill(add_stall(all[i].name.workflow_id, *stalls[i]), told[i]);
     for (std::size_t i = 0; i < all.size(); ++i)
-      if (const auto since = late_since(all[i].summary, told[i]); since != 0)
-        fill(add("late", all[i].name.workflow_id, since), told[i]);
-    for (std::size_t i = 0; i < std::min(all.size(), inspected_max); ++i)
+      add_late(all[i], i < inspected ? told[i] : brief_json(all[i]));
+    for (std::size_t i = 0; i < inspected; ++i)
       add_forecast(all[i], told[i]);
   }
 
@@ -327,21 +191,22 @@ private:
     const auto* kind = wait.reason == wait_reason::worker_unassigned ? "no_worker"
                        : wait.reason == wait_reason::blob_store      ? "results_waiting"
                                                                      : "stalled";
-    return wait.due <= asked_.now ? add(kind, id, wait.since) : nullptr;
+    return wait.due <= asked_.now ? list_.add(kind, id, wait.since) : nullptr;
   }
 
   /// Reads one row for each workflow and shard, however many steps wait.
   void add_recorded_stalls(std::string_view reason) {
-    merged_scan scan{read_};
-    scan.add_names(stall_prefix(reason), scope_of_steps(read_, asked_.filter));
-    while (const auto at = scan.next()) {
-      scan.skip_id(*at);
-      const auto row = read_.take(model::decode<stall_row>(at->value));
-      if (row && row->wait.due <= asked_.now && read_.is_watched(at->id(), asked_.filter))
-        if (auto* out = add_stall(at->id(), row->wait))
-          explain_stall(*out, *row);
-    }
-    incomplete_ = incomplete_ || scan.more();
+    auto scan = list_.open_scan();
+    scan.add_names(stall_prefix(reason), scope_of_steps(read_, asked_.filter), list_.start());
+    list_.each_row(scan, attention_rows_max, [&](const merged_scan::item& at) {
+      scan.skip_id(at);
+      const auto row = read_.take(model::decode<stall_row>(at.value));
+      if (!row || row->wait.due > asked_.now || !read_.is_watched(at.id(), asked_.filter))
+        return false;
+      if (auto* out = add_stall(at.id(), row->wait))
+        explain_stall(*out, *row);
+      return true;
+    });
   }
 
   /// The main reason of the run may be that of another step.
@@ -370,12 +235,12 @@ private:
   void add_forecast(const known_run& run, const json::object& told) {
     const auto& id = run.name.workflow_id;
     const auto due_time = run.summary.due_time;
-    if (due_time == 0 || listed_.contains({"late", id}))
+    if (due_time == 0 || list_.has("late", id))
       return;
     const auto forecast = forecaster{read_, id, asked_.now}.of(run);
     if (!forecast || !misses(*forecast, due_time))
       return;
-    auto* out = add("late", id, 0);
+    auto* out = list_.add("late", id, 0);
     fill(out, told);
     fill(out, {{"forecast_time", forecast->end_time},
                {"message", text(lateness_text(read_, id, due_time, forecast->end_time, asked_.now)
@@ -397,7 +262,7 @@ private:
     if (last.empty() ? state.activate_time > deadline
                      : last.front().summary.create_time >= due->previous(deadline - 1))
       return;
-    fill(add("late", state.workflow_id, deadline),
+    fill(list_.add("late", state.workflow_id, deadline),
          {{"due_time", deadline},
           {"waits_for", "signal"},
           {"reason", text(wait_reason::signal)},
@@ -413,13 +278,13 @@ private:
       return;
     if (const auto definition = read_.definition(state); definition && definition->calendar)
       if (const auto warning = definition->calendar->expiry_warning(asked_.now))
-        fill(add("calendar", state.workflow_id, 0), {{"message", text(*warning)}});
+        fill(list_.add("calendar", state.workflow_id, 0), {{"message", text(*warning)}});
   }
 
   void add_held(const workflow_state& state, const merged_scan::item& at) {
     const auto& id = state.workflow_id;
     const auto x = read_.take(model::decode<model::paused_step_attempt>(at.value));
-    auto* out = x ? add("breakpoint", id, x->create_time) : nullptr;
+    auto* out = x ? list_.add("breakpoint", id, x->create_time) : nullptr;
     if (!out)
       return;
     run_name run{x->workflow_id, x->workflow_instance_id, x->workflow_run_id};
@@ -444,16 +309,22 @@ private:
   /// Shows the oldest open approval of each workflow.
   void add_approvals() {
     std::map<std::string, std::pair<open_approval, std::int64_t>> found;
-    const auto rest = each_open_approval(read_, asked_, [&](const open_approval& approval) {
+    const auto count_one = [&](const open_approval& approval) {
       auto& [oldest, count] = found[approval.root_workflow_id];
       if (++count == 1 || approval.create_time < oldest.create_time)
         oldest = approval;
       return true;
-    });
-    incomplete_ = incomplete_ || rest.has_value();
+    };
+    // The index is not by root workflow, so each page reads all of it.
+    auto rest = asked_;
+    for (std::size_t count = 0; count == 0 || (!rest.cursor.empty() && count < attention_rows_max);
+         count += visits_max)
+      rest.cursor = each_open_approval(read_, rest, count_one).value_or("");
+    if (!rest.cursor.empty())
+      list_.mark_incomplete();
     for (const auto& [id, entry] : found) {
       const auto& oldest = entry.first;
-      fill(add("approval", id, oldest.create_time),
+      fill(list_.add("approval", id, oldest.create_time),
            {{"workflow_instance_id", oldest.root_instance_id},
             {"step_id", text(oldest.step.step_id)},
             {"count", entry.second},
@@ -464,7 +335,7 @@ private:
 
   void add_paused(const workflow_state& state) {
     const auto& id = state.workflow_id;
-    auto* out = state.paused ? add("paused", id, state.pause_time) : nullptr;
+    auto* out = state.paused ? list_.add("paused", id, state.pause_time) : nullptr;
     if (!out)
       return;
     if (!state.paused_by.empty())
@@ -481,7 +352,7 @@ private:
       return;
     const auto& id = state.workflow_id;
     const auto& latest = drops->latest;
-    auto* out = add("dropped_signal", id, drops->first_time);
+    auto* out = list_.add("dropped_signal", id, drops->first_time);
     fill(out, {{"count", drops->count},
                {"message", text(latest.message)},
                {"command", text("tutti why " + id)}});
@@ -496,13 +367,13 @@ private:
     const auto& keys = state.keys;
     const auto seen_until = std::max(keys.acknowledged_time, asked_.now - key_problems_shown_ms);
     if (keys.missed_count > 0 && keys.missed_time > seen_until)
-      fill(add("missed_key", id, keys.missed_time),
+      fill(list_.add("missed_key", id, keys.missed_time),
            {{"count", keys.missed_count},
             {"message", text(reasons::number(keys.missed_count, "key has", "keys have")
                              + " events that started no run")},
             {"command", text("tutti why " + id)}});
     if (!keys.gaps.empty() && keys.gaps.back().found_time > seen_until)
-      fill(add("gap", id, keys.gaps.back().found_time),
+      fill(list_.add("gap", id, keys.gaps.back().found_time),
            {{"count", keys.gaps.size()},
             {"message", text(reasons::gap_text(keys.gaps.back()))},
             {"command", text(reasons::gap_command(id, keys.gaps.back()))}});
@@ -512,7 +383,7 @@ private:
     const auto& grace = state.retention.grace;
     if (!grace || grace->instances == 0 || grace->until <= asked_.now)
       return;
-    fill(add("retention", state.workflow_id, grace->change_time),
+    fill(list_.add("retention", state.workflow_id, grace->change_time),
          {{"count", grace->instances},
           {"by", text(grace->author)},
           {"due_time", grace->until},
@@ -522,20 +393,22 @@ private:
              asked_.now))}});
   }
 
-  reader read_;
-  const query& asked_;
-  std::set<std::pair<std::string_view, std::string>> listed_;
+  attention_list list_;
+  reader& read_ = list_.read;
+  const query& asked_ = list_.request;
   std::set<std::pair<std::string, std::string>> calendars_; ///< owners and digests
-  json::array elements_;
-  std::int64_t running_ = 0;
-  std::int64_t queued_ = 0;
-  bool incomplete_ = false;
 };
 
 } // namespace
 
 json_result attention(const shard_reader& from, const query& asked, const json::array& platform) {
-  return attention_list{from, asked}.make(platform);
+  return attention_checks{from, asked, std::nullopt}.make(platform);
+}
+
+json_result attention_page(const shard_reader& from, const query& request,
+                           const json::array& platform) {
+  const auto cursor = TUTTI_TRY(decode_key_cursor(request.cursor));
+  return attention_checks{from, request, cursor[0]}.make(platform);
 }
 
 } // namespace tutti::engine::views::survey

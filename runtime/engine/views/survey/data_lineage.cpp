@@ -1,6 +1,7 @@
 #include "runtime/engine/views/survey/data_lineage.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/engine/views/lists/key_cursor.hpp"
 #include "runtime/engine/views/lists/name_pages.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/signals/table_names.hpp"
@@ -15,6 +16,7 @@ namespace tutti::engine::views::survey {
 namespace {
 
 constexpr std::size_t lineage_workflows_max = 1000;
+constexpr std::size_t lineage_files_max = 1000;
 
 data_edge feed_edge(const model::dataset& input, const dataset_link& write) {
   return {.from = node_of_dataset(input),
@@ -37,6 +39,13 @@ bool watches_file(const source_view& source, const model::dataset& file) {
   const auto& status = source.status;
   return !status.dataset_name.empty() && status.dataset_namespace == file.name_space
          && file.name.starts_with(status.dataset_name + "/");
+}
+
+std::vector<std::string> directories_of_file(const std::string& name) {
+  std::vector<std::string> directories;
+  for (auto at = name.find('/', 1); at != std::string::npos; at = name.find('/', at + 1))
+    directories.push_back(name.substr(0, at));
+  return directories;
 }
 
 data_edge file_watch_edge(const source_view& source, const model::dataset& file) {
@@ -120,18 +129,24 @@ const std::vector<std::string>& data_lineage::workflows_with(facet kind, const s
 }
 
 std::string data_lineage::page_end_of(const lineage_node& node, const std::string& after) {
+  if (const auto* watcher = node.kind == node_kind::source ? source(node.name) : nullptr) {
+    std::vector<data_edge> edges;
+    return add_watched_files(*watcher, after, edges);
+  }
   if (node.kind != node_kind::dataset)
     return {};
   const auto& ids = workflows_with(facet::dataset, node.name, after);
   return ids.size() == lineage_workflows_max ? ids.back() : std::string{};
 }
 
-const std::vector<source_view>& data_lineage::sources() {
-  if (sources_)
-    return *sources_;
-  sources_ = read_.take(all_sources(read_.from)).value_or(std::vector<source_view>{});
-  std::ranges::for_each(*sources_, hide_dataset_of_environment);
-  return *sources_;
+std::vector<const source_view*> data_lineage::watchers(const std::vector<std::string>& names) {
+  std::vector<const source_view*> found;
+  if (const auto signals = read_.take(sources_.find(source_facet::dataset, names)))
+    for (const auto& signal : *signals)
+      if (const auto* watcher = source(signal);
+          watcher && std::ranges::count(names, watcher->status.dataset_name) > 0)
+        found.push_back(watcher);
+  return found;
 }
 
 const source_view* data_lineage::source(const std::string& signal) {
@@ -152,26 +167,34 @@ std::vector<data_edge> data_lineage::edges_by_dataset_name(const std::string& na
     for (const auto& link : read_.datasets(id, name))
       if (link.dataset.name == name)
         edges.push_back(step_edge(id, link));
-  for (const auto& watcher : sources())
-    if (!name.empty() && watcher.status.dataset_name == name)
-      edges.push_back(watch_edge(watcher));
+  for (const auto* watcher : watchers({name}))
+    edges.push_back(watch_edge(*watcher));
   return edges;
 }
 
-void data_lineage::add_watched_files(const source_view& source, std::vector<data_edge>& edges) {
-  auto prefix = rows::facet_prefix(facet::dataset, source.status.dataset_name);
-  prefix.back() = '/';
+std::string data_lineage::add_watched_files(const source_view& source, const std::string& after,
+                                            std::vector<data_edge>& edges) {
+  if (source.status.dataset_name.empty())
+    return {};
+  const auto directory = source.status.dataset_name + '/';
+  auto last = read_.take(decode_key_cursor(after)).value_or(key_cursor{})[0];
   merged_scan scan{read_};
-  scan.add_all(prefix);
-  std::set<std::string> workflow_ids;
-  // The rest of the file's name precedes the workflow.
-  while (const auto row = scan.next())
-    workflow_ids.emplace(row->suffix().data() + row->id().size() + 1);
-  incomplete_ = incomplete_ || scan.more();
-  for (const auto& id : workflow_ids)
-    for (const auto& link : read_.datasets(id))
+  scan.add_all(rows::facet_start(facet::dataset, directory), last + '\0');
+  const auto edges_max = edges.size() + lineage_files_max;
+  auto has_visible = false;
+  while (const auto row = edges.size() < edges_max ? scan.next() : std::nullopt) {
+    // The rest of the file's name precedes the workflow.
+    const std::string id = row->suffix().data() + row->id().size() + 1;
+    const auto links = read_.datasets(id, directory + row->id());
+    for (const auto& link : links)
       if (link.writes && watches_file(source, link.dataset.id()))
         edges.push_back(file_watch_edge(source, link.dataset.id()));
+    // As in `page_by_name`, the cursor has a hidden name only if it cannot advance otherwise.
+    if (!links.empty() || !has_visible)
+      last = row->suffix();
+    has_visible = has_visible || !links.empty();
+  }
+  return scan.more() ? encode_key_cursor({last, ""}) : std::string{};
 }
 
 /// The signal of a table appears only if a workflow names it.
@@ -191,9 +214,9 @@ void data_lineage::add_dataset_edges(const lineage_node& node, const std::string
         edges.push_back({.from = node, .to = {.name = table}, .kind = "announces"});
     }
   }
-  for (const auto& watcher : sources())
-    if (watches_file(watcher, dataset))
-      edges.push_back(file_watch_edge(watcher, dataset));
+  for (const auto* watcher : watchers(directories_of_file(node.name)))
+    if (watches_file(*watcher, dataset))
+      edges.push_back(file_watch_edge(*watcher, dataset));
 }
 
 void data_lineage::add_table_edges(const std::string& table, std::vector<data_edge>& edges) {
@@ -230,7 +253,7 @@ std::vector<data_edge> data_lineage::edges_of(const lineage_node& node, const st
                      .kind = "announces"});
     if (node.kind == node_kind::source && !watcher->status.dataset_name.empty()) {
       edges.push_back(watch_edge(*watcher));
-      add_watched_files(*watcher, edges);
+      add_watched_files(*watcher, after, edges);
     }
   }
   return edges;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/index/datasets.hpp"
+#include "runtime/engine/views/sources/source_finder.hpp"
 #include "runtime/engine/views/sources/sources.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
 
@@ -47,16 +48,17 @@ public:
   explicit data_lineage(reader& read) : read_(read) {}
 
   /// The edges in both directions that have a dataset or a source at one end.
-  /// A dataset has those of one page of its workflows, which follows `after`.
+  /// A dataset has those of one page of its workflows, and a source of its files, after `after`.
   std::vector<data_edge> edges_of(const lineage_node& node, const std::string& after = {});
 
-  /// The last workflow of that page, if more may follow. Otherwise empty.
+  /// The end of that page, if more may follow. Otherwise empty.
   std::string page_end_of(const lineage_node& node, const std::string& after = {});
 
   /// The datasets that have this name, or this namespace and name joined by a slash.
   std::vector<lineage_node> find_datasets(const std::string& name);
 
-  const std::vector<source_view>& sources();
+  /// The sources that watch a dataset of one of these names, in any namespace.
+  std::vector<const source_view*> watchers(const std::vector<std::string>& names);
 
   /// Null if the signal has no source that the caller may see.
   const source_view* source(const std::string& signal);
@@ -78,13 +80,14 @@ private:
                          std::vector<data_edge>& edges);
   void add_table_edges(const std::string& table, std::vector<data_edge>& edges);
   std::vector<data_edge> edges_by_dataset_name(const std::string& name, const std::string& after);
-  /// Adds the files that steps write to a watched directory.
-  void add_watched_files(const source_view& source, std::vector<data_edge>& edges);
+  /// Adds a page of the files that steps write to a watched directory. Returns as `page_end_of`.
+  std::string add_watched_files(const source_view& source, const std::string& after,
+                                std::vector<data_edge>& edges);
 
   reader& read_;
   std::map<std::string, link_index> fed_;
   std::map<std::string, std::vector<std::string>> workflows_; ///< by facet and page
-  std::optional<std::vector<source_view>> sources_;
+  source_finder sources_{read_.from};
   std::map<std::string, std::optional<source_view>> source_by_signal_;
   bool incomplete_ = false;
 };

@@ -34,36 +34,6 @@ bool is_open_failure(reader& read, const known_run& run) {
          || !read.take(find_repair(read.from, run)).value_or(std::nullopt);
 }
 
-/// The open failure that is the last result of an active workflow.
-std::optional<known_run> last_open_failure(reader& read, const query& request,
-                                           const std::string& id) {
-  const auto state = read.is_watched(id, request.filter) ? read.workflow(id) : std::nullopt;
-  if (!state || state->active_version == 0)
-    return std::nullopt;
-  const auto run = read.run({id, state->last_ended_instance, state->last_ended_run});
-  return run && is_open_failure(read, *run) ? run : std::nullopt;
-}
-
-std::optional<known_run> recent_open_failure(reader& read, const query& request,
-                                             const merged_scan::item& row) {
-  const auto run = read.is_watched(row.id_after_time(), request.filter) ? read.run_at(row.key)
-                                                                        : std::nullopt;
-  return run && is_open_failure(read, *run) ? run : std::nullopt;
-}
-
-void add_recent_failures(merged_scan& scan, shard_no shards, const query& request,
-                         const std::string& below = {}) {
-  for (const auto status : {model::run_status::failed, model::run_status::timed_out})
-    for (shard_no shard = 0; shard < shards; ++shard)
-      scan.add_ended(shard, status, request, below);
-}
-
-void add_last_failures(merged_scan& scan, const query& request, const std::string& low = {}) {
-  for (const auto status : {model::run_status::failed, model::run_status::timed_out})
-    scan.add_workflows(rows::facet_prefix(facet::last_status, to_string(status)), request.filter,
-                       low);
-}
-
 /// Whether the list has the parent too, on any page.
 bool has_listed_parent(reader& read, const query& request, const run_summary& child) {
   const auto& id = child.parent_workflow_id;
@@ -233,6 +203,35 @@ bool group_next_failures(reader& read, const query& request, failure_grouping& g
 }
 
 } // namespace
+
+std::optional<known_run> last_open_failure(reader& read, const query& request,
+                                           const std::string& id) {
+  const auto state = read.is_watched(id, request.filter) ? read.workflow(id) : std::nullopt;
+  if (!state || state->active_version == 0)
+    return std::nullopt;
+  const auto run = read.run({id, state->last_ended_instance, state->last_ended_run});
+  return run && is_open_failure(read, *run) ? run : std::nullopt;
+}
+
+std::optional<known_run> recent_open_failure(reader& read, const query& request,
+                                             const merged_scan::item& row) {
+  const auto run = read.is_watched(row.id_after_time(), request.filter) ? read.run_at(row.key)
+                                                                        : std::nullopt;
+  return run && is_open_failure(read, *run) ? run : std::nullopt;
+}
+
+void add_recent_failures(merged_scan& scan, shard_no shards, const query& request,
+                         const std::string& below) {
+  for (const auto status : {model::run_status::failed, model::run_status::timed_out})
+    for (shard_no shard = 0; shard < shards; ++shard)
+      scan.add_ended(shard, status, request, below);
+}
+
+void add_last_failures(merged_scan& scan, const query& request, const std::string& low) {
+  for (const auto status : {model::run_status::failed, model::run_status::timed_out})
+    scan.add_workflows(rows::facet_prefix(facet::last_status, to_string(status)), request.filter,
+                       low);
+}
 
 open_failures find_open_failures(reader& read, const query& request) {
   open_failures found;

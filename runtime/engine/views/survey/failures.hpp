@@ -6,6 +6,18 @@
 
 namespace tutti::engine::views::survey {
 
+/// Adds the workflows whose last result is a failure, by ID.
+void add_last_failures(merged_scan& scan, const query& request, const std::string& low = {});
+/// The open failure that is the last result of an active workflow.
+std::optional<known_run> last_open_failure(reader& read, const query& request,
+                                           const std::string& id);
+
+/// Adds the runs that failed at `request.since` or later, by time.
+void add_recent_failures(merged_scan& scan, shard_no shards, const query& request,
+                         const std::string& below = {});
+std::optional<known_run> recent_open_failure(reader& read, const query& request,
+                                             const merged_scan::item& row);
+
 struct open_failures {
   std::vector<known_run> runs; ///< the newest first
   bool incomplete = false;

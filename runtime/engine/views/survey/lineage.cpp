@@ -286,14 +286,21 @@ private:
     }
   }
 
+  void truncate_data(const lineage_node& node, const std::string& after, std::int64_t depth) {
+    // The files of a source are all upstream.
+    if (node.kind == node_kind::source && depth > 0)
+      return;
+    if (const auto last = data_->page_end_of(node, after); !last.empty())
+      truncate(last);
+  }
+
   /// A workflow that the walk has entered by one table does not lead to its unrelated tables.
   void follow_data(const lineage_node& node, std::int64_t depth) {
     const auto skips_feeds = reached(node) == reached_by::feed;
     if (skips_feeds && depth < 0)
       return;
     const auto after = is_at_page_start() ? page_.after : std::string{};
-    if (const auto last = data_->page_end_of(node, after); !last.empty())
-      truncate(last);
+    truncate_data(node, after, depth);
     for (const auto& edge : data_->edges_of(node, after)) {
       const auto& next = depth > 0 ? edge.to : edge.from;
       const auto next_depth = edge.kind == "feeds" ? depth + (depth > 0 ? 1 : -1) : depth;

@@ -76,6 +76,10 @@ json_result find_workflows(const shard_reader& from, const query& asked, std::si
 json_result attention(const shard_reader& from, const query& asked,
                       const boost::json::array& platform = {});
 
+/// The same in pages by the name of the workflow or signal. The problems of the cluster come first.
+json_result attention_page(const shard_reader& from, const query& request,
+                           const boost::json::array& platform = {});
+
 /// The failures that need attention, grouped by their error message across workflows.
 json_result failure_causes(const shard_reader& from, const query& request);
 
