@@ -12,6 +12,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/engine/bulk/json.hpp"
 #include "runtime/engine/bulk/targets.hpp"
+#include "runtime/engine/views/lists/pager.hpp"
 #include "runtime/model/environments/names.hpp"
 
 #include <algorithm>
@@ -190,8 +191,7 @@ engine::views::json_result list_bulk(const api_deps& deps, param_reader& read) {
   const auto only_unfinished = read.flag("in_progress", false);
   const auto stored = TUTTI_TRY(size ? engine::load_bulk(engine::bulk_entity(), bulk_rows(deps))
                                      : size.error());
-  boost::json::array elements;
-  boost::json::object page{{"end_cursor", nullptr}, {"has_next_page", false}};
+  engine::views::pager page{*size};
   for (auto entry = stored.entries.rbegin(); entry != stored.entries.rend(); ++entry) {
     if (entry->id >= before || (only_unfinished && entry->finished))
       continue;
@@ -201,17 +201,13 @@ engine::views::json_result list_bulk(const api_deps& deps, param_reader& read) {
       return action.error();
     if (!action)
       continue;
-    if (std::ssize(elements) == *size) {
-      page["has_next_page"] = true;
+    if (!page.accepts_next())
       break;
-    }
-    elements.emplace_back(response_json(engine::bulk_action_response{*action}));
-    page["end_cursor"] = std::to_string(entry->id);
+    page.add(std::to_string(entry->id), response_json(engine::bulk_action_response{*action}));
   }
   if (const auto failure = asked.rights ? asked.rights->failure() : std::nullopt)
     return *failure;
-  return boost::json::value(
-    boost::json::object{{"page_info", std::move(page)}, {"elements", std::move(elements)}});
+  return page.finish();
 }
 
 void show_bulk(const bulk_store& store, const request& asked, const responder& to) {

@@ -6,6 +6,7 @@
 #include "actors/http/errors.hpp"
 #include "actors/http/filters.hpp"
 #include "runtime/dsl/signals/declaration_reader.hpp"
+#include "runtime/engine/views/lists/pager.hpp"
 #include "runtime/engine/views/partitions/declared_signals.hpp"
 #include "runtime/model/environments/names.hpp"
 
@@ -21,15 +22,11 @@ engine::views::json_result list_signal_declarations(const api_deps& deps, const 
   auto rows = deps.rows;
   limit_to_caller(rows, req);
   engine::views::survey::reader read{rows};
-  const auto found = list_declarations(read, cursor, size + 1);
-  boost::json::array elements;
-  std::string end_cursor;
-  for (std::size_t i = 0; i < std::min(found.size(), size); ++i) {
-    elements.emplace_back(declaration_json(read, found[i], deps.now()));
-    end_cursor = found[i].name;
-  }
-  return read.finish(
-    engine::views::survey::page_of(std::move(elements), end_cursor, found.size() > size));
+  engine::views::pager page{size};
+  for (const auto& declared : list_declarations(read, cursor, size + 1))
+    if (page.accepts_next())
+      page.add(declared.name, declaration_json(read, declared, deps.now()));
+  return read.finish(page.finish());
 }
 
 engine::views::json_result show_signal_declaration(const api_deps& deps,

@@ -8,8 +8,8 @@
 #include "actors/security/projects/class_credentials.hpp"
 #include "actors/security/projects/project_store.hpp"
 #include "actors/shard/records/record_store.hpp"
+#include "runtime/engine/views/lists/pager.hpp"
 #include "runtime/engine/views/survey/environment_warnings.hpp"
-#include "runtime/engine/views/survey/reader.hpp"
 #include "runtime/model/environments/names.hpp"
 
 namespace tutti::http {
@@ -19,26 +19,23 @@ namespace {
 engine::views::json_result list_environments(const api_deps& deps, const request& req) {
   filter_reader filters{req, deps.now()};
   const auto project = filters.text("project");
-  auto cursor = filters.text("cursor");
+  const auto cursor = filters.text("cursor");
   const auto size = filters.number("first", 50, 1, 200);
   TUTTI_TRY(filters.check());
   const auto all = TUTTI_TRY(deps.records->table(actors::projects_table));
-  boost::json::array elements;
-  auto at = all->upper_bound(cursor);
-  for (; at != all->end(); ++at) {
+  engine::views::pager page{size};
+  for (auto at = all->upper_bound(cursor); at != all->end(); ++at) {
     const auto& name = at->first;
     if (model::environment_part_of(name).empty()
         || (!project.empty() && model::base_project_of(name) != project)
         || !may(req, {access::role::view, access::resource::project, name}))
       continue;
-    if (std::ssize(elements) == size)
+    if (!page.accepts_next())
       break;
     if (const auto record = TUTTI_TRY(actors::find_project(*deps.records, name)))
-      elements.emplace_back(response_json(environment_response{*record}));
-    cursor = name;
+      page.add(name, response_json(environment_response{*record}));
   }
-  return boost::json::value(
-    engine::views::survey::page_of(std::move(elements), cursor, at != all->end()));
+  return page.finish();
 }
 
 engine::views::json_result describe_environment(const api_deps& deps,

@@ -11,6 +11,7 @@
 #include "actors/security/secrets/secret_store.hpp"
 #include "runtime/engine/share/project_limits.hpp"
 #include "runtime/engine/state/deployment.hpp"
+#include "runtime/engine/views/lists/pager.hpp"
 #include "runtime/engine/views/projects/usage.hpp"
 #include "runtime/engine/views/sources/source_finder.hpp"
 #include "runtime/model/connections/connection.hpp"
@@ -186,22 +187,17 @@ engine::views::json_result list_projects(const api_deps& deps, const request& as
   const auto size = read.number("first", 50, 1, 200);
   TUTTI_TRY(read.check());
   const auto all = TUTTI_TRY(deps.records->table(actors::projects_table));
-  boost::json::array elements;
-  boost::json::object page_info{{"has_next_page", false}};
+  engine::views::pager page{size, engine::views::no_cursor::omitted};
   for (auto at = all->upper_bound(cursor); at != all->end(); ++at) {
     if (!model::environment_part_of(at->first).empty()
         || !may(asked, {access::role::view, access::resource::project, at->first}))
       continue;
-    if (std::ssize(elements) == size) {
-      page_info["has_next_page"] = true;
+    if (!page.accepts_next())
       break;
-    }
     const auto project = TUTTI_TRY(model::decode<model::project>(at->second.value));
-    page_info["end_cursor"] = at->first;
-    elements.emplace_back(model::project_json(project));
+    page.add(at->first, model::project_json(project));
   }
-  return boost::json::value(
-    boost::json::object{{"page_info", std::move(page_info)}, {"elements", std::move(elements)}});
+  return page.finish();
 }
 
 } // namespace

@@ -6,6 +6,7 @@
 #include "runtime/base/api_limits.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/engine/audit/search.hpp"
+#include "runtime/engine/views/lists/pager.hpp"
 
 #include <limits>
 
@@ -68,11 +69,11 @@ engine::views::json_result read_audit(const api_deps& deps, const request& asked
   boost::json::array elements;
   for (const auto& hit : page.hits)
     elements.emplace_back(audit_json(hit));
-  boost::json::object info;
-  if (page.next || !page.hits.empty())
-    info["end_cursor"] = std::to_string(page.next ? *page.next : page.hits.back().id);
-  info["has_next_page"] = page.next.has_value();
-  return boost::json::value{{"page_info", std::move(info)}, {"elements", std::move(elements)}};
+  const auto cursor = page.next           ? std::to_string(*page.next)
+                      : page.hits.empty() ? ""
+                                          : std::to_string(page.hits.back().id);
+  return boost::json::value(engine::views::page_of(
+    std::move(elements), cursor, page.next.has_value(), engine::views::no_cursor::omitted));
 }
 
 } // namespace

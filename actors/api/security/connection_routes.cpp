@@ -9,6 +9,7 @@
 #include "actors/security/connections/connection_store.hpp"
 #include "actors/shard/records/record_store.hpp"
 #include "runtime/dsl/connection_reader.hpp"
+#include "runtime/engine/views/lists/pager.hpp"
 #include "runtime/model/connections/public_view.hpp"
 #include "runtime/model/environments/names.hpp"
 
@@ -64,26 +65,21 @@ engine::views::json_result list_connections(const api_deps& deps, const request&
   const auto only_production = read.flag("production");
   TUTTI_TRY(read.check());
   const auto all = TUTTI_TRY(deps.records->table(actors::connections_table));
-  boost::json::array elements;
-  boost::json::object page_info{{"has_next_page", false}};
+  engine::views::pager page{size, engine::views::no_cursor::omitted};
   for (auto at = all->lower_bound(std::max(prefix, cursor));
        at != all->end() && at->first.starts_with(prefix); ++at) {
     const auto& [name, stored] = *at;
     if (name == cursor || (only_production && !model::environment_of(name).empty())
         || !may(asked, {access::role::view, access::resource::connection, name}))
       continue;
-    if (std::ssize(elements) == size) {
-      page_info["has_next_page"] = true;
+    if (!page.accepts_next())
       break;
-    }
     const auto connection = TUTTI_TRY(model::decode<model::connection>(stored.value));
-    page_info["end_cursor"] = name;
-    elements.emplace_back(listed_connection_json(asked, connection));
+    page.add(name, listed_connection_json(asked, connection));
   }
   if (with_users)
-    TUTTI_TRY(add_credential_users(deps, asked, engine::use_kind::connection, elements));
-  return boost::json::value(
-    boost::json::object{{"page_info", std::move(page_info)}, {"elements", std::move(elements)}});
+    TUTTI_TRY(add_credential_users(deps, asked, engine::use_kind::connection, page.elements()));
+  return page.finish();
 }
 
 /// Who can change the URL can send the secrets to another server, so both need permission.

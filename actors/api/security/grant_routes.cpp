@@ -9,6 +9,7 @@
 #include "actors/security/authorization/grants.hpp"
 #include "actors/security/projects/project_store.hpp"
 #include "runtime/base/log.hpp"
+#include "runtime/engine/views/lists/pager.hpp"
 
 #include <algorithm>
 
@@ -188,11 +189,8 @@ engine::views::json_result list_grants(const api_deps& deps, const request& aske
   }
   if (const auto failure = asked.rights ? asked.rights->failure() : std::nullopt)
     return *failure;
-  boost::json::object info{{"end_cursor", nullptr}, {"has_next_page", more()}};
-  if (more())
-    info["end_cursor"] = cursor;
   return boost::json::value(
-    boost::json::object{{"page_info", std::move(info)}, {"elements", std::move(elements)}});
+    engine::views::page_of(std::move(elements), more() ? cursor : "", more()));
 }
 
 /// Whether a user, any member of a `group:NAME`, or `everyone` has a right.

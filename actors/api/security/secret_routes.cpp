@@ -6,6 +6,7 @@
 #include "actors/security/secrets/secret_store.hpp"
 #include "actors/security/secrets/step_tokens.hpp"
 #include "runtime/base/base64.hpp"
+#include "runtime/engine/views/lists/pager.hpp"
 #include "runtime/model/environments/names.hpp"
 
 namespace tutti::http {
@@ -57,27 +58,22 @@ json_result list_secrets(const api_deps& deps, const request& asked) {
   const auto only_production = read.flag("production");
   TUTTI_TRY(read.check());
   const auto ring = deps.secrets->keys();
-  boost::json::array elements;
-  boost::json::object info;
-  info["has_next_page"] = false;
+  engine::views::pager page{size, engine::views::no_cursor::omitted};
   const auto take = [&](const std::string& name, const actors::sealed_secret& x) {
     if (!name.starts_with(prefix))
       return false;
     if (name == cursor || (only_production && !model::environment_of(name).empty())
         || !may(asked, {access::role::view, access::resource::secret, name}))
       return true;
-    if (std::ssize(elements) == size) {
-      info["has_next_page"] = true;
+    if (!page.accepts_next())
       return false;
-    }
-    info["end_cursor"] = name;
-    elements.emplace_back(secret_json(name, x, ring && ring->has(x.key_id)));
+    page.add(name, secret_json(name, x, ring && ring->has(x.key_id)));
     return true;
   };
   TUTTI_TRY(deps.secrets->each(std::max(prefix, cursor), take));
   if (with_users)
-    TUTTI_TRY(add_credential_users(deps, asked, engine::use_kind::secret, elements));
-  return boost::json::value{{"page_info", std::move(info)}, {"elements", std::move(elements)}};
+    TUTTI_TRY(add_credential_users(deps, asked, engine::use_kind::secret, page.elements()));
+  return page.finish();
 }
 
 /// The version for the store to compare. Fails if that is the version of a later secret of this

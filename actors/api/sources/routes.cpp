@@ -17,6 +17,7 @@
 #include "runtime/engine/signal/source/check.hpp"
 #include "runtime/engine/signal/source/decode.hpp"
 #include "runtime/engine/signal/source/rules.hpp"
+#include "runtime/engine/views/lists/pager.hpp"
 #include "runtime/engine/views/sources/sources.hpp"
 #include "runtime/model/names/worker_type.hpp"
 #include "runtime/model/projects/project.hpp"
@@ -40,16 +41,12 @@ engine::views::json_result list_sources(const api_deps& deps, const request& ask
   TUTTI_TRY(read.check());
   auto rows = deps.rows;
   limit_to_caller(rows, asked);
-  auto sources = TUTTI_TRY(engine::views::all_sources(rows, cursor, size + 1));
-  boost::json::object page_info{{"has_next_page", sources.size() > size}};
-  sources.resize(std::min(sources.size(), size));
-  boost::json::array elements;
-  for (const auto& source : sources) {
-    page_info["end_cursor"] = source.definition.signal;
-    elements.push_back(engine::views::source_json(source, deps.now()));
-  }
-  return boost::json::value(
-    boost::json::object{{"page_info", std::move(page_info)}, {"elements", std::move(elements)}});
+  const auto sources = TUTTI_TRY(engine::views::all_sources(rows, cursor, size + 1));
+  engine::views::pager page{size, engine::views::no_cursor::omitted};
+  for (const auto& source : sources)
+    if (page.accepts_next())
+      page.add(source.definition.signal, engine::views::source_json(source, deps.now()));
+  return page.finish();
 }
 
 /// A source reads with the permissions of its owner, and its events and tests show what it has

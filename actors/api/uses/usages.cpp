@@ -9,10 +9,10 @@
 #include "actors/shard/records/record_store.hpp"
 #include "runtime/engine/definition/uses.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
-#include "runtime/engine/views/page.hpp"
 #include "runtime/engine/views/sinks.hpp"
 #include "runtime/engine/views/sources/source_finder.hpp"
 #include "runtime/engine/views/sources/sources.hpp"
+#include "runtime/engine/views/survey/reader.hpp"
 #include "runtime/engine/views/uses/usages.hpp"
 #include "runtime/model/connections/connection.hpp"
 #include "runtime/model/environments/names.hpp"
@@ -134,7 +134,6 @@ private:
 status add_calling_templates(engine::views::usages_response& page, const request& req,
                              const engine::shard_reader& rows,
                              const engine::views::dependents_query& query) {
-  constexpr std::size_t versions_max = 1000;
   const auto is_call = [&](const engine::use& used) {
     return used.kind == query.kind && model::plain_name(used.name) == model::plain_name(query.name)
            && (query.version.empty() || used.version == query.version);
@@ -150,14 +149,15 @@ status add_calling_templates(engine::views::usages_response& page, const request
            && std::ranges::any_of(engine::uses_of(model::as_workflow(*stored->definition)),
                                   is_call);
   };
-  const auto [begin, end] = engine::rows::table('J');
-  const auto keys
-    = TUTTI_TRY(engine::views::lowest_keys(rows, begin, end, versions_max, is_caller));
-  for (const auto& key : keys)
-    if (const std::string name{engine::rows::first_text(key)};
-        page.others.empty() || page.others.back().name != name)
-      page.others.push_back({"template", name});
-  return unit{};
+  namespace survey = engine::views::survey;
+  survey::reader read{rows};
+  survey::merged_scan scan{read, false, survey::no_visit_limit};
+  scan.add_all("J");
+  while (const auto row = scan.next())
+    if (is_caller(row->shard, row->key, row->value)
+        && (page.others.empty() || page.others.back().name != row->id()))
+      page.others.push_back({"template", row->id()});
+  return read.finish(unit{});
 }
 
 engine::views::dependents_query read_dependents_query(filter_reader& filters) {

@@ -3,6 +3,7 @@
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/http/filters.hpp"
+#include "runtime/engine/views/lists/pager.hpp"
 
 #include <mutex>
 
@@ -35,9 +36,7 @@ struct bulk_pause {
         (x.paused == paused ? unchanged : changed).emplace_back(x.id);
       else
         failed.push_back(boost::json::object{{"workflow_id", x.id}, {"message", failures[i]}});
-    boost::json::object info{{"end_cursor", nullptr}, {"has_next_page", page.more}};
-    if (!page.cursor.empty())
-      info["end_cursor"] = page.cursor;
+    auto info = engine::views::page_info(page.cursor, page.more);
     to(json_response(boost::json::object{{"page_info", std::move(info)},
                                          {"changed", std::move(changed)},
                                          {"unchanged", std::move(unchanged)},

@@ -2,6 +2,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/engine/census/state.hpp"
 #include "runtime/engine/step/loops/foreach.hpp"
+#include "runtime/engine/views/lists/name_pages.hpp"
 #include "runtime/engine/views/page.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/json.hpp"
@@ -69,9 +70,12 @@ json::object definition_json(const workflow_state& state, const model::workflow_
   // A workflow that has left its project can be edited again.
   const auto& owner = state.snapshot.properties.owner;
   if (const auto& mark = state.deployed; mark && owner && model::project_of_owner(owner->name))
-    out["deployment"] = json::object{{"project", mark->project}, {"number", mark->number},
-                                     {"workflow_version_id", mark->version}, {"path", mark->path},
-                                     {"source_url", mark->source_url}, {"retired", mark->is_retired}};
+    out["deployment"] = json::object{{"project", mark->project},
+                                     {"number", mark->number},
+                                     {"workflow_version_id", mark->version},
+                                     {"path", mark->path},
+                                     {"source_url", mark->source_url},
+                                     {"retired", mark->is_retired}};
   out["internal_id"] = state.internal_id;
   out["modify_time"] = state.modify_time;
   return out;
@@ -408,49 +412,33 @@ result<json::object> list_entry(const shard_reader& from, const workflow_state& 
 }
 
 json_result workflows(const shard_reader& from, std::int64_t first, std::string_view cursor) {
-  auto [begin, end] = rows::table('W');
-  if (!cursor.empty())
-    begin = rows::workflow(cursor) + '\0';
-  const auto most = static_cast<std::size_t>(first);
-  auto keys
-    = lowest_keys(from, begin, end, most + 1,
-                  [](shard_no, std::string_view, std::string_view row) { return is_listed(row); });
-  if (!keys)
-    return keys.error();
-  auto count = count_workflows(from, begin);
-  if (!count)
-    return count.error();
-  json::array elements;
-  page_budget budget;
-  auto next = keys->begin();
-  for (; next != keys->end() && elements.size() < most && !budget.full(); ++next) {
-    auto state = read_workflow(from, rows::workflow_of(*next));
-    if (!state)
-      return state.error();
-    if (!*state)
+  const auto low = cursor.empty() ? "" : survey::after_name(std::string{cursor});
+  survey::reader read{from};
+  survey::merged_scan scan{read, false, survey::no_visit_limit};
+  scan.add_all("W", low);
+  const auto count = TUTTI_TRY(count_workflows(from, "W" + low));
+  pager page{first};
+  while (const auto row = scan.next()) {
+    if (!is_listed(row->value))
       continue;
-    auto one = list_entry(from, **state);
-    if (!one)
-      return one.error();
-    elements.push_back(std::move(*one));
-    budget.add(elements.back());
+    if (!page.accepts_next())
+      break;
+    if (const auto state = TUTTI_TRY(read_workflow(from, row->id()))) {
+      auto element = TUTTI_TRY(list_entry(from, *state));
+      page.add(row->id(), std::move(element));
+    }
   }
-  json::object info{{"start_cursor", nullptr},
-                    {"end_cursor", nullptr},
-                    {"has_previous_page", false},
-                    {"has_next_page", false},
-                    {"start_index", nullptr}};
-  if (!elements.empty()) {
-    info["start_cursor"] = elements.front().as_object()["workflow_id"];
-    info["end_cursor"] = elements.back().as_object()["workflow_id"];
-    info["has_previous_page"] = count->exact ? count->before > 0 : !cursor.empty();
-    info["has_next_page"] = next != keys->end() || keys->size() > most;
-    if (count->exact)
-      info["start_index"] = count->before + 1;
-  }
-  return json::value(json::object{{"page_info", std::move(info)},
-                                  {"total_count", count->total},
-                                  {"elements", std::move(elements)}});
+  auto out = page.finish();
+  const auto* head = out.at("elements").as_array().if_contains(0);
+  json::object info{
+    {"start_cursor", head ? head->at("workflow_id") : json::value{}},
+    {"end_cursor", out.at("page_info").at("end_cursor")},
+    {"has_previous_page", head && (count.exact ? count.before > 0 : !cursor.empty())},
+    {"has_next_page", out.at("page_info").at("has_next_page")},
+    {"start_index", head && count.exact ? json::value(count.before + 1) : json::value{}}};
+  return read.finish(json::object{{"page_info", std::move(info)},
+                                  {"total_count", count.total},
+                                  {"elements", std::move(out.at("elements"))}});
 }
 
 } // namespace tutti::engine::views

@@ -119,26 +119,4 @@ json_result read_page(const page_request& asked, page_range range, page_order or
   return page_json(range, newer, older, std::move(walk.elements));
 }
 
-result<std::vector<std::string>> lowest_keys(const shard_reader& from, const std::string& begin,
-                                             std::string end, std::size_t count,
-                                             const row_filter& wanted) {
-  std::vector<std::string> keys;
-  for (shard_no shard = 0; shard < from.shards && begin < end; ++shard) {
-    const auto most = keys.size() + count;
-    auto ok = from.rows(shard).scan(begin, end, [&](std::string_view key, std::string_view value) {
-      if (!wanted || wanted(shard, key, value))
-        keys.emplace_back(key);
-      return keys.size() < most;
-    });
-    TUTTI_TRY(ok);
-    std::sort(keys.begin(), keys.end());
-    if (keys.size() >= count) {
-      keys.resize(count);
-      // Other nodes send rows in bulk, so a narrow range also saves traffic.
-      end = keys.back();
-    }
-  }
-  return keys;
-}
-
 } // namespace tutti::engine::views

@@ -41,13 +41,4 @@ using element_reader = std::function<json_result(std::int64_t id, page_budget& b
 json_result read_page(const page_request& asked, page_range range, page_order order,
                       const element_reader& element);
 
-/// Whether a row of a shard belongs to a list.
-using row_filter = std::function<bool(shard_no, std::string_view key, std::string_view value)>;
-
-/// The lowest `count` keys in [begin, end) over all shards, in order. Each shard is read up to its
-/// first `count` wanted rows at most. @pre `count > 0`
-result<std::vector<std::string>> lowest_keys(const shard_reader& from, const std::string& begin,
-                                             std::string end, std::size_t count,
-                                             const row_filter& wanted = {});
-
 } // namespace tutti::engine::views

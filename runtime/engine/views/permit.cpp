@@ -4,6 +4,7 @@
 #include "runtime/engine/permit/tag_names.hpp"
 #include "runtime/engine/rows/tables.hpp"
 #include "runtime/engine/share/project_limits.hpp"
+#include "runtime/engine/views/lists/pager.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/engine/views/why/permit_wait.hpp"
 #include "runtime/model/json.hpp"
@@ -181,16 +182,11 @@ json_result tags_in_use(const shard_reader& from, std::int64_t first, const std:
     TUTTI_TRY(page.add_queues(from.rows(shard)));
   for (shard_no shard = 0; shard < from.shards; ++shard)
     TUTTI_TRY(page.add_uncounted(from.rows(shard)));
-  const auto more = page.tags.size() == page.size_max;
-  json::array elements;
+  pager listed{first};
   for (const auto& [tag, use] : page.tags)
-    if (std::ssize(elements) < first)
-      elements.push_back(tag_json(tag, use));
-  json::object info{{"end_cursor", nullptr}, {"has_next_page", more}};
-  if (!elements.empty())
-    info["end_cursor"] = elements.back().as_object()["tag"];
-  return json::value(
-    json::object{{"page_info", std::move(info)}, {"elements", std::move(elements)}});
+    if (listed.accepts_next())
+      listed.add(tag, tag_json(tag, use));
+  return listed.finish();
 }
 
 std::string permits_text(const shard_reader& from, const entity_id& step, std::int64_t attempt,

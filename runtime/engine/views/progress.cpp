@@ -2,9 +2,9 @@
 #include "runtime/engine/graph/step_outcomes.hpp"
 #include "runtime/engine/index/state.hpp"
 #include "runtime/engine/views/dynamic/calls.hpp"
-#include "runtime/engine/views/page.hpp"
 #include "runtime/engine/views/reason_codes.hpp"
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/views/survey/reader.hpp"
 #include "runtime/engine/views/survey/run_fields.hpp"
 #include "runtime/engine/views/warnings.hpp"
 #include "runtime/engine/views/why.hpp"
@@ -197,21 +197,18 @@ result<listed_run> read_cursor(std::string_view cursor) {
 /// Fills `out` up to `count` with the queued or the running runs behind `last`.
 status list_runs(const shard_reader& from, bool queued, listed_run last, std::size_t count,
                  std::vector<listed_run>& out) {
-  const auto key_of = queued ? rows::queued : rows::active;
-  auto keys
-    = lowest_keys(from,
-                  key_of(last.name.workflow_id, last.name.instance_id, last.name.run_id) + '\0',
-                  rows::table(queued ? 'Q' : 'A').second, count - out.size());
-  if (!keys)
-    return keys.error();
-  for (const auto& key : *keys)
-    if (auto parts = rows::parse_run_key(key)) {
+  survey::reader read{from};
+  survey::merged_scan scan{read, false, count - out.size()};
+  const auto after = rows::active(last.name.workflow_id, last.name.instance_id, last.name.run_id);
+  scan.add_all(queued ? "Q" : "A", after.substr(1) + '\0');
+  while (const auto row = scan.next())
+    if (auto parts = rows::parse_run_key(row->key)) {
       const auto place = parts->workflow_id == last.name.workflow_id ? last.place + 1 : 1;
       last = {{std::move(parts->workflow_id), parts->instance_id, parts->run_id},
               queued ? place : 0};
       out.push_back(last);
     }
-  return unit{};
+  return read.finish(unit{});
 }
 
 bool is_same_run(const listed_run& left, const listed_run& right) {
@@ -302,19 +299,12 @@ json_result active_runs(const shard_reader& from, std::int64_t first, std::strin
         && std::none_of(found.begin(), found.begin() + running_count,
                         [&](const listed_run& running) { return is_same_run(running, run); }))
       found.push_back(std::move(run));
-  json::object info{{"end_cursor", nullptr}, {"has_next_page", found.size() > most}};
-  found.resize(std::min(found.size(), most));
-  if (!found.empty())
-    info["end_cursor"] = text(cursor_of(found.back()));
-  json::array elements;
-  for (const auto& run : found) {
-    auto one = active_json(from, run);
-    if (!one)
-      return one.error();
-    elements.push_back(std::move(*one));
+  pager page{first};
+  for (auto run = found.begin(); run != found.end() && page.accepts_next(); ++run) {
+    auto element = TUTTI_TRY(active_json(from, *run));
+    page.add(cursor_of(*run), std::move(element));
   }
-  return json::value(
-    json::object{{"page_info", std::move(info)}, {"elements", std::move(elements)}});
+  return page.finish();
 }
 
 } // namespace tutti::engine::views

@@ -1,11 +1,9 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/params/template_use.hpp"
-#include "runtime/engine/views/page.hpp"
+#include "runtime/engine/views/lists/name_pages.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/json.hpp"
-
-#include <algorithm>
 
 /// Job templates for readers (spec 05 §8): their homes are read, never copies.
 namespace tutti::engine::views {
@@ -30,33 +28,22 @@ json_result job_template(const shard_reader& from, const std::string& job_type,
 
 json_result job_templates_page(const shard_reader& from, const std::string& version,
                                std::int64_t first, std::string_view cursor) {
-  auto [begin, end] = rows::table('J');
-  if (!cursor.empty())
-    begin = rows::range_of_prefix(rows::job_template_prefix(cursor)).second;
-  const auto wanted = [&](shard_no shard, std::string_view key, std::string_view) {
-    const std::string job_type{rows::first_text(key)};
+  survey::reader read{from};
+  survey::merged_scan scan{read, false, survey::no_visit_limit};
+  scan.add_all("J", survey::after_name(std::string{cursor}));
+  pager page{first};
+  while (const auto row = scan.next()) {
+    const auto job_type = row->id();
     // Most rows are copies.
-    return shard_of(template_entity(job_type), from.shards) == shard
-           && key == rows::job_template(job_type, version);
-  };
-  const auto most = static_cast<std::size_t>(first);
-  auto keys = TUTTI_TRY(lowest_keys(from, begin, end, most + 1, wanted));
-  json::array elements;
-  json::value end_cursor;
-  page_budget budget;
-  std::size_t used = 0;
-  for (; used < std::min(most, keys.size()) && !budget.full(); ++used) {
-    const auto job_type = rows::first_text(keys[used]);
-    end_cursor = text(job_type);
-    auto found = TUTTI_TRY(templates_of(from)(job_type, version));
-    if (!found)
+    if (shard_of(template_entity(job_type), from.shards) != row->shard
+        || row->key != rows::job_template(job_type, version))
       continue;
-    elements.push_back(model::to_json(*found));
-    budget.add(elements.back());
+    if (!page.accepts_next())
+      break;
+    if (const auto found = TUTTI_TRY(templates_of(from)(job_type, version)))
+      page.add(job_type, model::to_json(*found));
   }
-  json::object info{{"end_cursor", std::move(end_cursor)}, {"has_next_page", used < keys.size()}};
-  return json::value(
-    json::object{{"page_info", std::move(info)}, {"elements", std::move(elements)}});
+  return read.finish(page.finish());
 }
 
 json_result job_templates(const shard_reader& from, const std::string& version) {

@@ -3,6 +3,7 @@
 #include "runtime/base/not_found.hpp"
 #include "runtime/engine/job/input_digest.hpp"
 #include "runtime/engine/views/files.hpp"
+#include "runtime/engine/views/lists/pager.hpp"
 #include "runtime/engine/views/rows.hpp"
 
 #include <algorithm>
@@ -35,25 +36,20 @@ json_result cache_entries(const shard_reader& from, const cache_query& query) {
                        begin, end);
   else if (!query.cursor.empty())
     return bad_request("cursor must be the end_cursor of an earlier page");
-  json::array elements;
-  json::object info;
-  info["has_next_page"] = false;
+  pager page{query.first, no_cursor::omitted};
   const auto add = [&](std::string_view, const cache_entry& entry) {
-    if (std::ssize(elements) == query.first) {
-      info["has_next_page"] = true;
+    if (!page.accepts_next())
       return false;
-    }
-    info["end_cursor"] = text(entry.key.name + "/" + entry.key.digest);
-    elements.emplace_back(json::object{{"name", text(entry.key.name)},
-                                       {"key", text(entry.key.digest)},
-                                       {"source", cache_source_json(entry.source)},
-                                       {"create_time", entry.create_time},
-                                       {"expire_time", entry.expire_time}});
+    page.add(entry.key.name + "/" + entry.key.digest,
+             json::object{{"name", text(entry.key.name)},
+                          {"key", text(entry.key.digest)},
+                          {"source", cache_source_json(entry.source)},
+                          {"create_time", entry.create_time},
+                          {"expire_time", entry.expire_time}});
     return true;
   };
   TUTTI_TRY(scan_rows<cache_entry>(from.of(workflow_entity(id)), begin, end, add));
-  return json::value(
-    json::object{{"page_info", std::move(info)}, {"elements", std::move(elements)}});
+  return page.finish();
 }
 
 json::object cache_json(const cache_state& state) {

@@ -1,6 +1,7 @@
 #include "runtime/engine/views/across_runs/state_entries.hpp"
 
 #include "runtime/base/not_found.hpp"
+#include "runtime/engine/views/lists/pager.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/engine/workflow/state_store.hpp"
 #include "runtime/model/json.hpp"
@@ -46,16 +47,15 @@ json_result state_entries(const shard_reader& from, const state_query& query) {
                               "Workflow [" + id + "] has not been created yet or has been deleted");
   const auto key_start = state_entry_key(id, {}).size();
   json::array elements;
-  json::object info;
-  info["has_next_page"] = false;
+  std::string cursor;
+  auto more = false;
   std::size_t bytes = 0;
   const auto add = [&](std::string_view row, const state_entry& entry) {
-    if (std::ssize(elements) == query.first || bytes > state_page_max_bytes) {
-      info["has_next_page"] = true;
+    more = std::ssize(elements) == query.first || bytes > state_page_max_bytes;
+    if (more)
       return false;
-    }
     bytes += row.size() + entry.value_json.size();
-    info["end_cursor"] = text(row.substr(key_start));
+    cursor = row.substr(key_start);
     if (!entry.has_expired(query.now))
       elements.emplace_back(state_entry_json(row.substr(key_start), entry));
     return true;
@@ -64,8 +64,7 @@ json_result state_entries(const shard_reader& from, const state_query& query) {
   const auto [begin, end] = state_key_range(query);
   TUTTI_TRY(query.descending ? scan_rows_back<state_entry>(reader, begin, end, add)
                              : scan_rows<state_entry>(reader, begin, end, add));
-  return json::value(
-    json::object{{"page_info", std::move(info)}, {"elements", std::move(elements)}});
+  return json::value(page_of(std::move(elements), cursor, more, no_cursor::omitted));
 }
 
 } // namespace tutti::engine::views

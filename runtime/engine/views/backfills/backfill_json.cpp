@@ -1,4 +1,5 @@
 #include "runtime/engine/views/backfills/responses.hpp"
+#include "runtime/engine/views/lists/pager.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/json.hpp"
 
@@ -53,26 +54,22 @@ json_result backfill_json(const shard_reader& from, const backfill_view& view,
 json_result backfill_list(const shard_reader& from, const std::string& workflow_id,
                           std::int64_t count, std::int64_t before) {
   const auto workflow = TUTTI_TRY(backfilled_workflow(from, workflow_id));
-  json::array elements;
-  json::object info{{"end_cursor", nullptr}, {"has_next_page", false}};
+  pager page{count};
   const auto collect = [&](std::string_view, backfill_record&& backfill) {
     // Its sweep has found no missing time. The row remains for the clients that wait for it.
     if (const auto& feed = backfill.feed;
         feed && !feed->is_open && feed->cursor >= feed->until && backfill.total() == 0)
       return true;
-    if (std::ssize(elements) == count) {
-      info["has_next_page"] = true;
+    if (!page.accepts_next())
       return false;
-    }
-    info["end_cursor"] = std::to_string(backfill.id);
-    elements.push_back(response_json(stored_backfill_response{workflow, backfill}));
+    page.add(std::to_string(backfill.id),
+             response_json(stored_backfill_response{workflow, backfill}));
     return true;
   };
   TUTTI_TRY(scan_rows_back<backfill_record>(from.of(workflow_entity(workflow_id)),
                                             rows::backfill(workflow_id, 0),
                                             rows::backfill(workflow_id, before), collect));
-  return json::value(
-    json::object{{"page_info", std::move(info)}, {"elements", std::move(elements)}});
+  return page.finish();
 }
 
 result<bool> backfills_are_changing(const shard_reader& from, const std::string& workflow_id,

@@ -4,6 +4,7 @@
 #include "runtime/engine/state/earlier_runs.hpp"
 #include "runtime/engine/views/iterations/axes.hpp"
 #include "runtime/engine/views/iterations/loop_snapshot.hpp"
+#include "runtime/engine/views/lists/pager.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/params/masked.hpp"
@@ -172,22 +173,16 @@ views::json_result output_page(const shard_reader& from, const views::run_name& 
   const auto steps = std::max<std::int64_t>(1, std::ssize(request.steps));
   const auto size = std::clamp<std::int64_t>(output_page_steps_max / steps, 1, request.first);
   iteration_output_reader reader{from, loop, axes, request};
-  views::page_budget budget;
-  json::array elements;
-  auto last = request.cursor;
-  while (last < loop.total && std::ssize(elements) < size && !budget.full()) {
+  views::pager page{size, views::no_cursor::omitted};
+  for (auto last = request.cursor; last < loop.total && page.accepts_next();) {
     auto element = TUTTI_TRY(reader.read(++last));
-    budget.add(element);
-    elements.push_back(std::move(element));
+    page.add(std::to_string(last), std::move(element));
   }
-  json::object page_info{{"has_next_page", last < loop.total}};
-  if (!elements.empty())
-    page_info["end_cursor"] = std::to_string(last);
-  json::object out{{"page_info", std::move(page_info)}, {"total_count", loop.total}};
+  auto out = page.finish();
+  out.as_object()["total_count"] = loop.total;
   if (loop.attempt.repeat)
-    out["loop_values"] = plain_values_json(loop.attempt.repeat->values);
-  out["elements"] = std::move(elements);
-  return json::value(std::move(out));
+    out.as_object()["loop_values"] = plain_values_json(loop.attempt.repeat->values);
+  return out;
 }
 
 } // namespace tutti::engine::iterations

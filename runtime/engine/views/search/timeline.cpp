@@ -159,7 +159,7 @@ json_result run_timeline(const shard_reader& from, const query& request) {
                                                         : request.since;
   out["upcoming_incomplete"] = is_first && !timeline.add_upcoming();
   const auto more = cursor != key_cursor{};
-  out["page_info"] = page_of({}, more ? encode_key_cursor(cursor) : "", more).at("page_info");
+  out["page_info"] = page_info(more ? encode_key_cursor(cursor) : "", more);
   out["projects"] = timeline.projects();
   return read.finish(std::move(out));
 }

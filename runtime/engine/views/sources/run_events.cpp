@@ -1,6 +1,7 @@
 #include "runtime/engine/views/sources/run_events.hpp"
 
 #include "runtime/engine/state/signal_events.hpp"
+#include "runtime/engine/views/lists/pager.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/json.hpp"
@@ -50,11 +51,9 @@ json_result run_signal_events(const shard_reader& from, const run_name& name, st
     event->as_object()["name"] = std::string{model::plain_name(reference.name)};
     budget.add(elements.emplace_back(std::move(*event)));
   }
-  json::object page_info{{"has_next_page", next < events.size()},
-                         {"end_cursor", std::to_string(next)}};
-  return json::value(json::object{{"page_info", std::move(page_info)},
-                                  {"total_count", events.size()},
-                                  {"elements", std::move(elements)}});
+  auto page = page_of(std::move(elements), std::to_string(next), next < events.size());
+  page["total_count"] = events.size();
+  return json::value(std::move(page));
 }
 
 result<std::string> run_events_file(const shard_reader& from, const run_name& name,

@@ -141,27 +141,22 @@ json_result kept_source_messages(const shard_reader& from, const std::string& si
   if (!source || !*source)
     return source ? source_not_found(signal) : source.error();
   const auto& totals = (*source)->status.kept;
-  boost::json::object page_info{{"has_next_page", false}};
-  boost::json::array elements;
-  page_budget budget;
+  pager page{count, no_cursor::omitted};
   const auto add = [&](std::string_view key, const unreadable_message& one) {
-    if (elements.size() == count || budget.full()) {
-      page_info["has_next_page"] = true;
+    if (!page.accepts_next())
       return false;
-    }
-    page_info["end_cursor"] = std::to_string(rows::last_number(key));
     auto element = unreadable_json(one);
     element["body_base64"] = to_base64(one.original ? one.original->body : one.body);
-    budget.add(elements.emplace_back(std::move(element)));
+    page.add(std::to_string(rows::last_number(key)), std::move(element));
     return true;
   };
   const auto first = std::min(after, totals.last_number) + 1;
   TUTTI_TRY(scan_rows<unreadable_message>(from.of(signal_entity(signal)),
                                           rows::source_kept(signal, first),
                                           rows::source_kept(signal, totals.last_number + 1), add));
-  return boost::json::value(boost::json::object{{"page_info", std::move(page_info)},
-                                                {"total_count", totals.count},
-                                                {"elements", std::move(elements)}});
+  auto out = page.finish();
+  out.as_object()["total_count"] = totals.count;
+  return out;
 }
 
 std::optional<source_problem> problem_of(const source_view& source, time_ms now) {

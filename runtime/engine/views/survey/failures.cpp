@@ -297,7 +297,7 @@ json_result failure_causes_page(const shard_reader& from, query request) {
     more = group_next_failures(read, request, grouping, position);
   }
   auto out = failure_causes_json(grouping, request, grouping.examined, false);
-  out["page_info"] = page_of({}, more ? encode_key_cursor(cursor) : "", more).at("page_info");
+  out["page_info"] = page_info(more ? encode_key_cursor(cursor) : "", more);
   return read.finish(std::move(out));
 }
 

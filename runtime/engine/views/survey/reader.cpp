@@ -116,6 +116,10 @@ std::string reader::producer_prefix(shard_no shard, const std::string& signal) {
 }
 
 bool reader::matches(const std::string& id, const workflow_filter& filter) {
+  return matches_existing(id, filter) && entry(id);
+}
+
+bool reader::matches_existing(const std::string& id, const workflow_filter& filter) {
   if ((!filter.workflow.empty() && filter.workflow != id)
       || !id.starts_with(model::environment_prefix(filter.environment) + filter.prefix)
       || (filter.production && !model::environment_of(id).empty()))
@@ -124,6 +128,8 @@ bool reader::matches(const std::string& id, const workflow_filter& filter) {
   if (scopes_.contains(filter)
       && !scope(shard_of(workflow_entity(id), from.shards), filter).contains(id + '\0'))
     return false;
+  if (filter.part.empty() && filter.owner.empty() && filter.tag.empty())
+    return from.shows_workflow(id);
   const auto* x = entry(id);
   if (!x)
     return false;
@@ -198,8 +204,9 @@ std::int64_t reader::usual_ms(const std::string& id) {
 
 void merged_scan::open(source range) {
   refill(range);
+  range.index = sources_.size();
   if (!range.buffered.empty())
-    sources_.push_back(std::move(range));
+    enqueue(sources_.emplace_back(std::move(range)));
 }
 
 void merged_scan::add(shard_no shard, const std::string& prefix, const std::string& low,
@@ -264,7 +271,7 @@ void merged_scan::refill(source& x) {
   if (!x.buffered.empty() || x.from >= x.to || read_.failed())
     return;
   const auto keep = [&](std::string_view key, std::string_view value) {
-    x.buffered.push_back({std::string{key}, std::string{value}, x.prefix_size});
+    x.buffered.push_back({std::string{key}, std::string{value}, x.prefix_size, x.shard});
     return x.buffered.size() < x.batch;
   };
   const auto& shard = read_.from.rows(x.shard);
@@ -280,24 +287,26 @@ void merged_scan::refill(source& x) {
   x.batch = std::min(x.batch * 2, batch_max);
 }
 
-merged_scan::source* merged_scan::head() {
-  if (last_)
-    refill(*last_);
-  source* best = nullptr;
-  for (auto& x : sources_)
-    if (!x.buffered.empty()
-        && (!best
-            || (x.buffered.front().suffix() < best->buffered.front().suffix()) != descending_))
-      best = &x;
-  return best;
+bool merged_scan::is_later(const source* left, const source* right) const {
+  if (descending_)
+    std::swap(left, right);
+  return std::pair{left->buffered.front().suffix(), left->index}
+         > std::pair{right->buffered.front().suffix(), right->index};
+}
+
+void merged_scan::enqueue(source& range) {
+  heap_.push_back(&range);
+  std::ranges::push_heap(heap_, std::bind_front(&merged_scan::is_later, this));
 }
 
 std::optional<merged_scan::item> merged_scan::next() {
-  if (visits_++ >= rows_max_ || read_.failed())
+  if (visits_++ >= rows_max_ || read_.failed() || !more())
     return std::nullopt;
-  last_ = head();
-  if (!last_)
-    return std::nullopt;
+  if (last_ && !last_->buffered.empty())
+    enqueue(*last_);
+  std::ranges::pop_heap(heap_, std::bind_front(&merged_scan::is_later, this));
+  last_ = heap_.back();
+  heap_.pop_back();
   auto out = std::move(last_->buffered.front());
   last_->buffered.pop_front();
   if (const auto& prefix = last_->ended_prefix; !prefix.empty())
@@ -318,7 +327,9 @@ void merged_scan::skip_id(const item& last) {
 }
 
 bool merged_scan::more() {
-  return head() != nullptr;
+  if (last_)
+    refill(*last_);
+  return !heap_.empty() || (last_ && !last_->buffered.empty());
 }
 
 // -- small pieces ---------------------------------------------------------------------------------
@@ -339,13 +350,6 @@ std::int64_t median(std::vector<std::int64_t> values) {
 error no_workflow(const std::string& id) {
   return workflow_not_found(id,
                             "Workflow [" + id + "] has not been created yet or has been deleted.");
-}
-
-json::object page_of(json::array elements, const std::string& cursor, bool more) {
-  json::object info{{"end_cursor", nullptr}, {"has_next_page", more}};
-  if (!cursor.empty())
-    info["end_cursor"] = text(cursor);
-  return {{"page_info", std::move(info)}, {"elements", std::move(elements)}};
 }
 
 std::int64_t number_in(const json::object& x, std::string_view name) {

@@ -2,6 +2,7 @@
 
 #include "runtime/engine/index/datasets.hpp"
 #include "runtime/engine/index/uses.hpp"
+#include "runtime/engine/views/lists/pager.hpp"
 #include "runtime/engine/views/lists/scope.hpp"
 #include "runtime/engine/views/survey/survey.hpp"
 #include "runtime/engine/views/why.hpp"
@@ -19,6 +20,8 @@ namespace tutti::engine::views::survey {
 
 /// A page ends after this many index rows.
 inline constexpr std::size_t visits_max = 5000;
+/// For a scan that its caller ends.
+inline constexpr auto no_visit_limit = std::numeric_limits<std::size_t>::max();
 
 struct known_run {
   run_name name;
@@ -80,6 +83,8 @@ public:
   std::set<std::string> table_users(const std::string& name);
   /// The IDs that follow it include the shard's workflows that announce the signal.
   std::string producer_prefix(shard_no shard, const std::string& signal);
+  /// Like `matches`, for a workflow that is known to exist. Most filters then need no read.
+  bool matches_existing(const std::string& id, const workflow_filter& filter);
   /// False if there is no such workflow.
   bool matches(const std::string& id, const workflow_filter& filter);
   /// The same for lists of what needs a person, which have a trial only if the filter names it.
@@ -113,6 +118,7 @@ public:
     std::string key;
     std::string value;
     std::size_t prefix_size = 0;
+    shard_no shard = 0;
 
     std::string_view suffix() const { return std::string_view{key}.substr(prefix_size); }
 
@@ -127,6 +133,9 @@ public:
     : read_(read),
       descending_(descending),
       rows_max_(rows_max) {}
+
+  merged_scan(const merged_scan&) = delete;
+  merged_scan& operator=(const merged_scan&) = delete;
 
   /// Adds the keys of a shard whose suffix is in [low, high). An empty `high` is no bound.
   /// Only an ascending scan can have a scope.
@@ -165,16 +174,19 @@ private:
     std::deque<item> buffered{};
     prefix_set scope{};
     std::string ended_prefix{}; ///< as in `posting_range`
+    std::size_t index = 0;      ///< orders equal suffixes
   };
 
   void open(source range);
   void refill(source& x);
-  source* head();
+  bool is_later(const source* left, const source* right) const;
+  void enqueue(source& range);
 
   reader& read_;
   bool descending_;
   std::size_t rows_max_;
-  std::vector<source> sources_;
+  std::deque<source> sources_;
+  std::vector<source*> heap_; ///< those with buffered rows, except `last_`
   source* last_ = nullptr;
   std::size_t visits_ = 0;
 };
@@ -194,7 +206,6 @@ json::object explained_json(reader& read, const known_run& run,
 
 /// Adds `owner` and `renamed_to` to an element of a list.
 void add_catalog_fields(json::object& out, const catalog_entry* entry);
-json::object page_of(json::array elements, const std::string& cursor, bool more);
 
 /// 0 or empty where the member is absent.
 std::int64_t number_in(const json::object& x, std::string_view name);

@@ -81,13 +81,12 @@ public:
   }
 
   boost::json::value finish(time_ms downtime_ms, bool is_paused) {
-    return boost::json::object{
-      {"paused", is_paused},
-      {"downtime_ms", downtime_ms},
-      {"count", count_},
-      {"incomplete", is_incomplete_ || is_done()},
-      {"page_info", survey::page_of({}, end_cursor_, !end_cursor_.empty()).at("page_info")},
-      {"elements", std::move(elements_)}};
+    return boost::json::object{{"paused", is_paused},
+                               {"downtime_ms", downtime_ms},
+                               {"count", count_},
+                               {"incomplete", is_incomplete_ || is_done()},
+                               {"page_info", page_info(end_cursor_, !end_cursor_.empty())},
+                               {"elements", std::move(elements_)}};
   }
 
 private:

@@ -124,7 +124,8 @@ status follow_index(start_list& list, reader& read, const query& request, starts
   auto has_visible = false;
   while (const auto row = scan.next()) {
     const auto id = row->id_after_time();
-    const auto is_match = read.matches(id, request.filter) && seen.insert(id).second;
+    const auto is_match = read.matches_existing(id, request.filter)
+                          && (seen.size() > limit || seen.insert(id).second);
     if (seen.size() > limit) {
       list.count += is_match ? 1 : 0;
       continue;

@@ -90,7 +90,7 @@ void usages_response::describe(response_fields<usages_response>& out) {
   using self = usages_response;
   out.schema("Usages");
   const auto page_info = [](const self& page) -> boost::json::value {
-    return survey::page_of({}, page.cursor, !page.cursor.empty())["page_info"];
+    return views::page_info(page.cursor, !page.cursor.empty());
   };
   out.field("page_info", page_info).ref("PageInfo");
   out.field("elements", &self::elements);
