@@ -4,6 +4,7 @@
 #include "tools/ctl/actions/planned.hpp"
 #include "tools/ctl/api/address.hpp"
 #include "tools/ctl/api/bulk_actions.hpp"
+#include "tools/ctl/api/paging.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -30,20 +31,8 @@ result<json_value> pause_by_filter(const invocation& call, const std::string& ac
                                    bool dry_run) {
   const auto target = with_filters(call, "/api/v3/workflows/actions/" + action
                                            + "?all=true&dry_run=" + (dry_run ? "true" : "false"));
-  const auto link = call.link();
-  const auto lists = {"changed", "unchanged", "failed"};
-  json_value sum = boost::json::object{{"dry_run", dry_run}};
-  for (const auto* name : lists)
-    sum.as_object()[name].emplace_array();
-  std::string cursor;
-  do {
-    auto page = TUTTI_TRY(link.send("PUT", target + "&cursor=" + client::percent_encode(cursor)));
-    for (const auto* name : lists)
-      for (const auto& x : elements_of(page, name))
-        sum.at(name).as_array().push_back(x);
-    const auto& info = member(page, "page_info");
-    cursor = text_of(info, "has_next_page") == "true" ? text_of(info, "end_cursor") : "";
-  } while (!cursor.empty());
+  auto sum = TUTTI_TRY(sum_pages(call.link(), target, "PUT"));
+  sum.as_object().erase("page_info");
   return sum;
 }
 

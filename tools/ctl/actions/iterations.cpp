@@ -105,20 +105,15 @@ status print_iteration_log(const invocation& call, const server_link& link, cons
 exit_code print_iteration_logs(const invocation& call, const step_place& loop,
                                const std::string& named_step) {
   const auto link = call.link();
-  for (std::string cursor; call.out().good();) {
-    const auto page = get_list(link, iterations_target(loop, call.given), 100, cursor);
-    if (!page)
-      return report(call, page.error());
-    if (number_of(*page, "total_count") == 0)
+  const auto printed = follow_cursors({}, [&](const std::string& cursor) -> result<json_value> {
+    auto page = TUTTI_TRY(get_list(link, iterations_target(loop, call.given), 100, cursor));
+    if (number_of(page, "total_count") == 0)
       call.err() << "tutti: no iteration of " << loop.shown << " matches\n";
-    for (const auto& x : elements_of(*page, "elements"))
-      if (auto printed = print_iteration_log(call, link, loop, x, named_step); !printed)
-        return report(call, printed.error());
-    if (text_of(member(*page, "page_info"), "has_next_page") != "true")
-      break;
-    cursor = text_of(member(*page, "page_info"), "end_cursor");
-  }
-  return exit_code::ok;
+    for (const auto& x : elements_of(page, "elements"))
+      TUTTI_TRY(print_iteration_log(call, link, loop, x, named_step));
+    return call.out().good() ? std::move(page) : json_value{};
+  });
+  return printed ? exit_code::ok : report(call, printed.error());
 }
 
 // -- restart --------------------------------------------------------------------------------------

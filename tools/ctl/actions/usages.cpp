@@ -2,6 +2,7 @@
 
 #include "runtime/base/shell_word.hpp"
 #include "tools/ctl/actions/bulk.hpp"
+#include "tools/ctl/api/paging.hpp"
 
 namespace tutti::ctl {
 
@@ -30,31 +31,13 @@ std::string use_description(const json_value& usage, const json_value& use) {
 
 result<json_value> get_usages(const invocation& call, const std::string& kind,
                               const std::string& name, const std::string& version) {
-  const auto link = call.link();
-  const auto target = with_filters(call, usages_target(kind, name))
-                      + "&version=" + client::percent_encode(version) + "&cursor=";
-  boost::json::array elements;
-  boost::json::array others;
-  std::int64_t restricted_count = 0;
-  auto is_incomplete = false;
-  auto is_visible_only = false;
-  for (std::string cursor;;) {
-    const auto page = TUTTI_TRY(link.get(target + client::percent_encode(cursor)));
-    std::ranges::copy(elements_of(page, "elements"), std::back_inserter(elements));
-    std::ranges::copy(elements_of(page, "others"), std::back_inserter(others));
-    restricted_count += number_of(page, "restricted_count");
-    is_incomplete = is_incomplete || member(page, "incomplete") == true;
-    is_visible_only = member(page, "visible_only") == true;
-    const auto& info = member(page, "page_info");
-    if (member(info, "has_next_page") != true || text_of(info, "end_cursor") == cursor)
-      break;
-    cursor = text_of(info, "end_cursor");
-  }
-  return json_value(boost::json::object{{"elements", std::move(elements)},
-                                        {"others", std::move(others)},
-                                        {"restricted_count", restricted_count},
-                                        {"visible_only", is_visible_only},
-                                        {"incomplete", is_incomplete}});
+  auto usages
+    = TUTTI_TRY(sum_pages(call.link(), with_filters(call, usages_target(kind, name))
+                                         + "&version=" + client::percent_encode(version)));
+  usages.as_object().insert(
+    {{"others", boost::json::array{}}, {"restricted_count", 0}, {"visible_only", false}});
+  usages.as_object().erase("page_info");
+  return usages;
 }
 
 std::string usages_text(const invocation& call, const json_value& usages, const std::string& name) {

@@ -1,5 +1,6 @@
 #include "tools/ctl/api/paging.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace tutti::ctl {
@@ -15,59 +16,111 @@ result<json_value> get_page_or_part(const server_link& link, const std::string& 
   return partial ? std::move(partial) : std::move(complete);
 }
 
+std::string with_query(const std::string& target, const std::string& name,
+                       const std::string& value) {
+  if (value.empty())
+    return target;
+  return target + (target.find('?') == std::string::npos ? "?" : "&") + name + "="
+         + client::percent_encode(value);
+}
+
+void add_page_fields(boost::json::object& sum, const boost::json::object& page) {
+  for (const auto& field : page) {
+    auto& total = sum[field.key()];
+    const auto& value = field.value();
+    if (total.is_array() && value.is_array())
+      std::ranges::copy(value.get_array(), std::back_inserter(total.get_array()));
+    else if (total.is_int64() && value.is_int64())
+      total.get_int64() += value.get_int64();
+    else if (total != true)
+      total = value;
+  }
+}
+
+/// `total_count` and the start of the list stay those of the first page.
+void extend_list(json_value& all, const json_value& page) {
+  auto& fields = all.as_object();
+  std::ranges::copy(elements_of(page, "elements"),
+                    std::back_inserter(fields.at("elements").as_array()));
+  for (const auto* name : {"end_cursor", "has_next_page"})
+    fields.at("page_info").as_object()[name] = member(member(page, "page_info"), name);
+  if (member(page, "incomplete") == true)
+    fields["incomplete"] = true;
+  if (member(all, "counts").is_object())
+    add_page_fields(fields.at("counts").get_object(), object_of(page, "counts"));
+  if (const auto& shards = member(page, "missing_shards"); !shards.is_null())
+    fields.emplace("missing_shards", shards);
+}
+
 } // namespace
+
+std::string next_cursor(const json_value& page) {
+  const auto& info = member(page, "page_info");
+  return member(info, "has_next_page") == true ? text_of(info, "end_cursor")
+                                               : text_of(page, "next_cursor");
+}
+
+status follow_cursors(std::string cursor,
+                      const std::function<result<json_value>(const std::string&)>& read) {
+  for (;;) {
+    auto next = next_cursor(TUTTI_TRY(read(cursor)));
+    if (next.empty() || next == cursor)
+      return unit{};
+    cursor = std::move(next);
+  }
+}
+
+result<json_value> sum_pages(const server_link& link, const std::string& target,
+                             const std::string& method) {
+  boost::json::object sum;
+  const auto add = [&](const std::string& cursor) {
+    const auto next = with_query(target, "cursor", cursor);
+    auto page = method == "GET" ? link.get(next) : link.send(method, next);
+    if (page && page->is_object())
+      add_page_fields(sum, page->get_object());
+    return page;
+  };
+  TUTTI_TRY(follow_cursors({}, add));
+  sum.erase("next_cursor");
+  return json_value(std::move(sum));
+}
+
+result<json_value> get_complete(const server_link& link, const std::string& target) {
+  auto summary = link.get(target);
+  return summary && !next_cursor(*summary).empty()
+           ? sum_pages(link, with_query(target, "all", "true"))
+           : summary;
+}
 
 result<json_value> get_list(const server_link& link, const std::string& target, std::int64_t count,
                             std::string cursor) {
-  const auto get_page = [&](std::int64_t size) {
-    const auto query = "first=" + std::to_string(size)
-                       + (cursor.empty() ? "" : "&cursor=" + client::percent_encode(cursor));
-    return get_page_or_part(link,
-                            target + (target.find('?') == std::string::npos ? "?" : "&") + query);
+  json_value all;
+  const auto missing_count = [&] { return count - std::ssize(elements_of(all, "elements")); };
+  const auto add = [&](const std::string& after) -> result<json_value> {
+    const auto sized = with_query(target, "first", std::to_string(missing_count()));
+    auto page = TUTTI_TRY(get_page_or_part(link, with_query(sized, "cursor", after)));
+    if (all.is_null())
+      all = page;
+    else
+      extend_list(all, page);
+    const auto is_list = member(all, "elements").is_array() && member(all, "page_info").is_object();
+    return is_list && missing_count() > 0 ? std::move(page) : json_value{};
   };
-  auto all = get_page(count);
-  if (!all || !member(*all, "elements").is_array() || !member(*all, "page_info").is_object())
-    return all;
-  auto& elements = all->as_object().at("elements").as_array();
-  auto& info = all->as_object().at("page_info");
-  auto missing_shards = member(*all, "missing_shards");
-  while (std::ssize(elements) < count) {
-    auto next = text_of(info, "end_cursor");
-    if (text_of(info, "has_next_page") != "true" || next == cursor)
-      break;
-    cursor = std::move(next);
-    auto page = TUTTI_TRY(get_page(count - std::ssize(elements)));
-    for (const auto& x : elements_of(page, "elements"))
-      elements.push_back(x);
-    for (const auto* name : {"end_cursor", "has_next_page"})
-      info.as_object()[name] = member(member(page, "page_info"), name);
-    if (auto* incomplete = all->as_object().if_contains("incomplete"))
-      *incomplete = *incomplete == true || member(page, "incomplete") == true;
-    if (auto* counts = all->as_object().if_contains("counts"); counts && counts->is_object())
-      for (auto& sum : counts->get_object())
-        sum.value() = number_of(*counts, sum.key()) + number_of(member(page, "counts"), sum.key());
-    if (missing_shards.is_null())
-      missing_shards = member(page, "missing_shards");
-  }
-  if (!missing_shards.is_null())
-    all->as_object()["missing_shards"] = std::move(missing_shards);
+  TUTTI_TRY(follow_cursors(std::move(cursor), add));
   return all;
 }
 
 status for_each_element(const server_link& link, const std::string& target,
                         const std::function<status(const json_value&)>& visit) {
   constexpr std::int64_t page_size = 200;
-  for (std::string cursor;;) {
-    const auto page = TUTTI_TRY(get_list(link, target, page_size, cursor));
+  return follow_cursors({}, [&](const std::string& cursor) -> result<json_value> {
+    auto page = TUTTI_TRY(get_list(link, target, page_size, cursor));
     if (!member(page, "missing_shards").is_null())
       return error{ec::internal, "server unavailable: some shards have no leader; try again"};
     for (const auto& element : elements_of(page, "elements"))
       TUTTI_TRY(visit(element));
-    const auto& info = member(page, "page_info");
-    if (text_of(info, "has_next_page") != "true" || text_of(info, "end_cursor") == cursor)
-      return unit{};
-    cursor = text_of(info, "end_cursor");
-  }
+    return page;
+  });
 }
 
 result<boost::json::array> read_all_pages(const server_link& link, const std::string& target) {

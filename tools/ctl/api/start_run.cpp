@@ -1,6 +1,7 @@
 #include "tools/ctl/api/start_run.hpp"
 
 #include "actors/api/workflows/definition_advice.hpp"
+#include "tools/ctl/api/paging.hpp"
 #include "tools/ctl/api/plans.hpp"
 
 #include <cstdio>
@@ -26,10 +27,9 @@ result<json_value> search_instances(const server_link& link, const std::string& 
     for (const auto& x : elements_of(*page, "elements"))
       if (text_of(x, "workflow_uuid") == uuid)
         return x;
-    const auto& info = member(*page, "page_info");
-    if (text_of(info, "has_next_page") != "true")
+    cursor = next_cursor(*page);
+    if (cursor.empty())
       break;
-    cursor = text_of(info, "end_cursor");
   }
   return error{ec::not_found, "the run of workflow '" + workflow_id + "' with the request id "
                                 + uuid + " was started, but is not among its latest instances"};

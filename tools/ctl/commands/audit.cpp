@@ -1,5 +1,6 @@
 #include "config/options/values.hpp"
 #include "runtime/base/api_limits.hpp"
+#include "tools/ctl/api/paging.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 
@@ -36,10 +37,9 @@ result<json_value> each_audit_entry(const invocation& call, std::int64_t count,
     }
     if (!call.out().flush())
       return error{ec::io, "cannot write to standard output"};
-    const auto& info = member(page, "page_info");
-    if (count <= 0 || text_of(info, "has_next_page") != "true")
-      return info;
-    cursor = text_of(info, "end_cursor");
+    cursor = next_cursor(page);
+    if (count <= 0 || cursor.empty())
+      return member(page, "page_info");
   }
 }
 

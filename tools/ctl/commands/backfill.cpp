@@ -300,11 +300,10 @@ exit_code backfill_range(const invocation& call) {
 }
 
 exit_code list_backfills(const invocation& call) {
-  constexpr std::int64_t all = 1000;
   if (auto ok = check_backfill_flags(call.given, "list", {}); !ok)
     return report_usage(call, ok.error().message);
-  const auto list = get_list(call.link(), workflow_path(call.given.words.front()) + "/backfills",
-                             all);
+  const auto list = sum_pages(call.link(),
+                              workflow_path(call.given.words.front()) + "/backfills?first=1000");
   if (!list)
     return report(call, list.error());
   print(call, *list, backfill_list_page(*list, call.how));

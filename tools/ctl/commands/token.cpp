@@ -5,6 +5,7 @@
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/text.hpp"
 #include "tools/ctl/actions/credentials.hpp"
+#include "tools/ctl/api/paging.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 
@@ -74,23 +75,16 @@ std::string login_token_kind(const json_value& token) {
 exit_code list_login_tokens(const invocation& call) {
   const auto link = login_token_link(call);
   const auto user = without_kind(call.given.text("for"), "user:");
-  const auto filter = call.given.has("for") ? "?for=" + client::percent_encode(user) + "&" : "?";
-  const auto target = login_tokens_path + filter + "cursor=";
+  const auto filter = call.given.has("for") ? "?for=" + client::percent_encode(user) : "";
+  const auto listed = sum_pages(link, login_tokens_path + filter);
+  if (!listed)
+    return report(call, listed.error());
   table page{{"ID", "USER", "GROUPS", "KIND", "EXPIRES (UTC)", "PURPOSE"}, {}};
-  boost::json::array all;
-  std::string cursor;
-  do {
-    const auto part = link.get(target + client::percent_encode(cursor));
-    if (!part)
-      return report(call, part.error());
-    for (const auto& x : elements_of(*part, "tokens")) {
-      all.push_back(x);
-      page.rows.push_back({one_line(text_of(x, "id")), one_line(text_of(x, "user")),
-                           one_line(login_groups_text(x)), login_token_kind(x),
-                           time_text(number_of(x, "expires_at")), one_line(text_of(x, "purpose"))});
-    }
-    cursor = text_of(*part, "next_cursor");
-  } while (!cursor.empty());
+  const auto& all = elements_of(*listed, "tokens");
+  for (const auto& x : all)
+    page.rows.push_back({one_line(text_of(x, "id")), one_line(text_of(x, "user")),
+                         one_line(login_groups_text(x)), login_token_kind(x),
+                         time_text(number_of(x, "expires_at")), one_line(text_of(x, "purpose"))});
   print(call, boost::json::object{{"tokens", all}},
         all.empty() ? "There are no tokens.\n" : render(page, call.how));
   return exit_code::ok;
