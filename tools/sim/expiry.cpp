@@ -1,15 +1,19 @@
 #include "tools/sim/expiry.hpp"
 
 #include "runtime/engine/census/state.hpp"
+#include "runtime/engine/index/groups.hpp"
+#include "runtime/engine/index/uses.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/retention.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/state/workflow.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/ids.hpp"
 #include "tools/sim/all_rows.hpp"
 
 #include <algorithm>
+#include <map>
 
 namespace tutti::sim {
 
@@ -41,6 +45,33 @@ status add_survivors(const engine::row_reader& shard, std::vector<std::string>& 
   return ok;
 }
 
+status check_group_sizes(const engine::shard_reader& all) {
+  std::map<std::string, std::int64_t> surplus;
+  const auto prefix = engine::group_rows_prefix() + engine::group_mark;
+  for (engine::shard_no shard = 0; shard < all.shards; ++shard) {
+    const auto& rows = all.rows(shard);
+    const auto add = [&](std::string_view key, const engine::group_size& size) {
+      surplus[std::string{key.substr(prefix.size(), key.size() - prefix.size() - 1)}]
+        += size.workflows;
+      return true;
+    };
+    const auto subtract = [&](auto, const engine::workflow_state& state) {
+      if (const auto uses = rows.get(engine::rows::uses(state.workflow_id));
+          uses && *uses && !state.trial && model::environment_of(state.workflow_id).empty())
+        --surplus[engine::workflow_group_of(state.workflow_id)];
+      return true;
+    };
+    TUTTI_TRY(engine::scan_rows<engine::group_size>(
+      rows, prefix, engine::rows::range_of_prefix(prefix).second, add));
+    TUTTI_TRY(engine::scan_rows<engine::workflow_state>(rows, "W", "X", subtract));
+  }
+  for (const auto& [group, count] : surplus)
+    if (count != 0)
+      return error{ec::internal,
+                   "the size of group [" + group + "] is off by " + std::to_string(count)};
+  return unit{};
+}
+
 } // namespace
 
 bool retention_is_applied(const storage::read_view& view, engine::shard_no shards,
@@ -59,6 +90,8 @@ void check_expired(const storage::read_view& view, engine::shard_no shards,
   for (engine::shard_no shard = 0; shard < shards; ++shard)
     if (auto ok = add_survivors(all.reader().rows(shard), prefixes, out); !ok)
       out.push_back(ok.error().message);
+  if (const auto ok = check_group_sizes(all.reader()); !ok)
+    out.push_back(ok.error().message);
   auto survives = [&](std::string_view key, std::string_view) {
     if (std::any_of(prefixes.begin(), prefixes.end(),
                     [&](const auto& x) { return key.substr(1).starts_with(x); }))

@@ -1,6 +1,7 @@
 #include "runtime/engine/census/processor.hpp"
 
 #include "runtime/engine/index/change_log.hpp"
+#include "runtime/engine/index/groups.hpp"
 #include "runtime/engine/index/uses.hpp"
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/messages/protocol.hpp"
@@ -36,7 +37,10 @@ result<time_ms> after_last_run_end(const row_reader& shard) {
 } // namespace
 
 status census_processor::on(const count_workflow& x) {
-  mem_.state.workflow_count += x.change;
+  if (x.group)
+    TUTTI_TRY(apply_group_change(*x.group, x.change, ctx_, out_));
+  else
+    mem_.state.workflow_count += x.change;
   mem_.state.removed_end_time = std::max(mem_.state.removed_end_time, x.removed_end_time);
   return walk_if_outdated();
 }

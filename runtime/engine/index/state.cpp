@@ -34,6 +34,17 @@ catalog_entry catalog_entry_of(const workflow_state& state, const model::workflo
   return entry;
 }
 
+std::vector<std::string> name_suffixes(std::string_view name) {
+  std::vector<std::string> suffixes;
+  // Counted from the end, so that a name that ends its ID shares the rows of the ID.
+  for (auto at = name.size() % 2; at < name.size(); at += 2) {
+    const auto suffix = name.substr(at, name_suffix_bytes_max);
+    suffixes.emplace_back(suffix.substr(0, suffix.find('\0')))
+      .push_back(at == 0 ? '.' : name[at - 1]);
+  }
+  return suffixes;
+}
+
 bool is_indexed_as_late(const run_summary& run) {
   return run.start_time - planned_start(run) >= late_start_ms
          || (run.due_time != 0 && run.end_time > run.due_time);

@@ -41,14 +41,17 @@ enum class facet : char {
   truncated_uses = 'O', ///< by the kind
   // These exist for the workflows that have a row of `uses`.
   viewer = 'V',      ///< by `access::viewers_of`
-  name_suffix = 'S', ///< by the start of each suffix of its ID and its names
+  name_suffix = 'S', ///< by the `name_suffixes` of its ID and its names
   inactive = 'I',
   bare_table = 'R', ///< reads or writes a table that has this name in any schema
 };
 
-/// The sizes of the values of `facet::name_suffix`. Part of the format.
-inline constexpr std::size_t name_suffix_bytes_min = 3;
+/// Part of the format.
 inline constexpr std::size_t name_suffix_bytes_max = 20;
+
+/// The start of every second suffix, followed by the byte before that suffix. A match of three or
+/// more bytes thus has a suffix at its first or its second byte.
+std::vector<std::string> name_suffixes(std::string_view name);
 
 /// The use of a signal before protocol 6.
 struct signal_link {

@@ -4,6 +4,7 @@
 #include "runtime/access/rules.hpp"
 #include "runtime/cron/due.hpp"
 #include "runtime/engine/index/datasets.hpp"
+#include "runtime/engine/index/groups.hpp"
 #include "runtime/engine/index/run_terms.hpp"
 #include "runtime/engine/index/uses.hpp"
 #include "runtime/engine/messages/protocol.hpp"
@@ -11,6 +12,7 @@
 #include "runtime/engine/rows/row_key.hpp"
 #include "runtime/model/calendars/workflow_calendar.hpp"
 #include "runtime/model/connections/connection.hpp"
+#include "runtime/model/trial_ids.hpp"
 
 #include <algorithm>
 #include <set>
@@ -47,8 +49,8 @@ std::set<std::string> scope_keys(const std::string& id, const catalog_entry& ent
   for (const auto& subject : entry.viewers)
     keys.insert(rows::facet_of(facet::viewer, subject, id));
   for (const std::string_view name : {id, entry.name, entry.renamed_to})
-    for (std::size_t at = 0; at + name_suffix_bytes_min <= name.size(); ++at)
-      keys.insert(rows::facet_of(facet::name_suffix, name.substr(at, name_suffix_bytes_max), id));
+    for (const auto& suffix : name_suffixes(name))
+      keys.insert(rows::facet_of(facet::name_suffix, suffix, id));
   if (!is_active)
     keys.insert(rows::facet_of(facet::inactive, {}, id));
   return keys;
@@ -101,6 +103,22 @@ void write_keys_and_uses(const std::string& id, const indexed_rows& before,
       {rows::uses(id), after.uses ? std::optional{model::encode(*after.uses)} : std::nullopt});
 }
 
+/// A workflow is counted in its group while it has a row of uses.
+void write_and_count(const std::string& id, const indexed_rows& before, const indexed_rows& after,
+                     const surroundings& ctx, outcome& out) {
+  // One decision can index a workflow twice, and does not read its own rows.
+  const auto has_uses = [&, key = rows::uses(id)] {
+    const auto last = std::ranges::find(out.rows.rbegin(), out.rows.rend(), key, &row_change::key);
+    return last == out.rows.rend() ? before.uses.has_value() : last->value.has_value();
+  };
+  const auto had_uses = has_uses();
+  write_keys_and_uses(id, before, after, out.rows);
+  const auto& entry = after.entry ? after.entry : before.entry;
+  const auto holds_trials = entry && entry->trial && model::trial_base_id(id);
+  if (has_uses() != had_uses && !holds_trials)
+    send_group_change(id, had_uses ? -1 : 1, ctx, out);
+}
+
 std::string last_status_key(const std::string& id, model::run_status last) {
   return rows::facet_of(facet::last_status, to_string(last), id);
 }
@@ -112,8 +130,8 @@ std::string failed_hook_key(const std::string& id, bool on_success) {
 } // namespace
 
 status index_workflow(const workflow_state& state, const model::workflow* definition,
-                      const surroundings& ctx, std::vector<row_change>& out,
-                      const record_uses* report) {
+                      const surroundings& ctx, outcome& decided, const record_uses* report) {
+  auto& out = decided.rows;
   const auto& reader = *ctx.rows;
   const auto& id = state.workflow_id;
   indexed_rows before;
@@ -148,7 +166,7 @@ status index_workflow(const workflow_state& state, const model::workflow* defini
       out.push_back({rows::facet_of(kind, {}, id), std::nullopt});
     forget_failed_hooks(id, out);
   }
-  write_keys_and_uses(id, before, after, out);
+  write_and_count(id, before, after, ctx, decided);
   // An unchanged entry is written too: the event stream learns of the change from it.
   out.push_back(
     {rows::catalog(id), after.entry ? std::optional{model::encode(*after.entry)} : std::nullopt});

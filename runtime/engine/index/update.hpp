@@ -8,10 +8,12 @@
 /// repeated without harm.
 namespace tutti::engine {
 
+struct outcome;
+
 /// After a change of version, properties or pause. `definition` is the default version, or null
 /// when the workflow is deleted. With a `report`, the workflow exists and has not changed.
 status index_workflow(const workflow_state& state, const model::workflow* definition,
-                      const surroundings& ctx, std::vector<row_change>& out,
+                      const surroundings& ctx, outcome& decided,
                       const record_uses* report = nullptr);
 
 /// For the summary of a run that ends now.

@@ -142,13 +142,15 @@ struct count_workflow {
 
   std::int64_t change = 0;
   time_ms removed_end_time = 0; ///< none of the removed runs ended later
+  /// Since protocol 6. If set, `change` applies to this group instead of the shard.
+  std::optional<std::string> group{};
 
   bool operator==(const count_workflow&) const = default;
 
   template <class Self = count_workflow>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "change", &Self::change),
+    return field_list(field(1, "change", &Self::change), field(1155, "group", &Self::group),
                       field(135, "removed_end_time", &Self::removed_end_time));
   }
 };

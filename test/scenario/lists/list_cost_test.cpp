@@ -50,15 +50,15 @@ std::map<std::string, std::size_t> reads_of_lists(const list_world& w, const lis
   note("lineage", survey::lineage(rows, {.focus = "team50_w1", .affected = true}));
   note("project", views::project_usage(rows, {.name = "team50"}));
   note("table hint", boost::json::value(views::unwritten_table_text(rows, "table:team50/db/x")));
+  note("starts", starts(rows, request));
+  note("groups", workflow_groups(rows, request));
   // These sum up their whole scope, up to the end of a page.
   if (caller.who.admin && filter == survey::workflow_filter{})
     return counts;
-  note("starts", starts(rows, request));
   note("attention", attention(rows, request));
   note("failures", failure_causes(rows, request));
   note("failure pages", failure_causes_page(rows, request));
   note("timeline", run_timeline(rows, request));
-  note("groups", workflow_groups(rows, request));
   return counts;
 }
 
@@ -79,8 +79,15 @@ TEST_CASE("with twenty times as many projects, a list reads at most twice as muc
   cases[4].second.part = "am50";
   for (std::size_t at = 0; at < cases.size(); ++at) {
     const auto few = reads_of_lists(small, cases[at].first, cases[at].second);
-    for (const auto& many : reads_of_lists(large, cases[at].first, cases[at].second))
-      CHECK_MESSAGE(many.second <= 2 * few.at(many.first), many.first, " in case ", at);
+    auto many = reads_of_lists(large, cases[at].first, cases[at].second);
+    if (at == 0) {
+      // A row for each group, and two for its failing workflow.
+      CHECK(many.extract("groups").mapped() <= 4 * 60 + few.at("groups"));
+      // Beyond the 200 workflows whose triggers are followed, a start costs only its index row.
+      CHECK(many.extract("starts").mapped() <= 3 * 200 + 480 + few.at("starts"));
+    }
+    for (const auto& list : many)
+      CHECK_MESSAGE(list.second <= 2 * few.at(list.first), list.first, " in case ", at);
   }
 }
 

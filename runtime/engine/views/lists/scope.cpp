@@ -1,6 +1,7 @@
 #include "runtime/engine/views/lists/scope.hpp"
 
 #include "runtime/base/invariant.hpp"
+#include "runtime/base/text.hpp"
 #include "runtime/engine/index/run_terms.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
 #include "runtime/model/environments/names.hpp"
@@ -51,14 +52,36 @@ prefix_set reached_scope(reader& read, shard_no shard, const std::string& start)
   return prefix_set{std::move(*found)}.within(start);
 }
 
+/// Includes the workflows whose names contain `part`. Nothing if there are too many.
+std::optional<std::vector<std::string>> few_workflows_named(reader& read, shard_no shard,
+                                                            const std::string& part) {
+  auto ids = few_workflows_of(read, shard, rows::facet_start(facet::name_suffix, part),
+                              prefix_set::all());
+  if (!ids)
+    return ids;
+  const auto ids_max = scope_rows_max(read.from.shards);
+  // Skipping a key costs far less than checking a workflow.
+  auto rows_left = 16 * ids_max;
+  const auto is_few = [&] { return rows_left > 0 && ids->size() <= ids_max; };
+  const auto [begin, end]
+    = rows::range_of_prefix(rows::facet_start(facet::name_suffix, part.substr(1)));
+  read.take(read.from.rows(shard).scan(begin, end, [&](std::string_view key, auto) {
+    if (const auto value_end = key.find('\0'); key[value_end - 1] == lower(part.front()))
+      ids->emplace_back(key.substr(value_end + 1));
+    --rows_left;
+    return is_few();
+  }));
+  return is_few() ? std::move(ids) : std::nullopt;
+}
+
 /// A long search text is looked up by its start, and else by its end.
 prefix_set searched_scope(reader& read, shard_no shard, const std::string& part) {
+  constexpr std::size_t part_bytes_min = 3;
+  if (part.size() < part_bytes_min || part.find('\0') != std::string::npos)
+    return prefix_set::all();
   const auto last = part.size() - std::min(part.size(), name_suffix_bytes_max);
   for (const auto at : std::set<std::size_t>{0, last})
-    if (auto ids = few_workflows_of(read, shard,
-                                    rows::facet_start(facet::name_suffix,
-                                                      part.substr(at, name_suffix_bytes_max)),
-                                    prefix_set::all()))
+    if (auto ids = few_workflows_named(read, shard, part.substr(at, name_suffix_bytes_max)))
       return prefix_set{std::move(*ids)};
   return prefix_set::all();
 }
@@ -111,9 +134,7 @@ prefix_set find_scope(reader& read, shard_no shard, const workflow_filter& filte
       if (auto ids = few_workflows_of(read, shard, rows::facet_prefix(kind, value), scope))
         scope = prefix_set{std::move(*ids)};
   // The index of names has the matches of all projects, which a narrower scope need not pay for.
-  return scope.is_all() && filter.part.size() >= name_suffix_bytes_min
-           ? searched_scope(read, shard, filter.part)
-           : scope;
+  return scope.is_all() ? searched_scope(read, shard, filter.part) : scope;
 }
 
 prefix_set scope_of_steps(reader& read, const workflow_filter& filter) {

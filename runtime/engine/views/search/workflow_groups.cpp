@@ -1,5 +1,7 @@
 #include "runtime/engine/views/search/workflow_groups.hpp"
 
+#include "runtime/engine/census/state.hpp"
+#include "runtime/engine/index/groups.hpp"
 #include "runtime/engine/views/lists/name_pages.hpp"
 #include "runtime/model/environments/names.hpp"
 
@@ -17,13 +19,17 @@ struct workflow_group_counts {
   std::int64_t running = 0;
   std::int64_t paused = 0;
 
-  void add(const workflow_state& state) {
-    ++workflows;
+  void add_health(const workflow_state& state) {
     failing += has_failed(state.last_status) ? 1 : 0;
     running += state.active_count > 0 ? 1 : 0;
     paused += state.paused ? 1 : 0;
   }
 };
+
+bool is_grouped(const workflow_state& state, const query& request) {
+  return state.latest_version != 0 && !state.trial
+         && model::environment_of(state.workflow_id) == request.filter.environment;
+}
 
 using workflow_state_visitor = std::function<void(const workflow_state&)>;
 
@@ -51,18 +57,60 @@ workflow_page visit_workflows_by_status(reader& read, query request,
   return page;
 }
 
+/// The stored sizes follow a push by a moment, so a few workflows are counted one by one.
+bool uses_stored_sizes(reader& read, const query& request) {
+  constexpr std::int64_t few = 200;
+  if (read.from.visible || request.filter != workflow_filter{} || !request.statuses.empty()
+      || request.inactive)
+    return false;
+  if (!request.cursor.empty())
+    return request.cursor.starts_with(group_mark);
+  std::int64_t total = 0;
+  auto is_indexed = true;
+  for (shard_no shard = 0; shard < read.from.shards; ++shard) {
+    const auto census = read.take(load_census({}, read.from.rows(shard)));
+    total += census ? census->state.workflow_count : 0;
+    is_indexed = read.has_use_index(shard) && is_indexed;
+  }
+  return is_indexed && total > few;
+}
+
+/// Reads the sizes of all groups, and then the workflows that are failing, running or paused.
+workflow_page read_stored_sizes(reader& read, const query& request,
+                                std::map<std::string, workflow_group_counts>& groups) {
+  merged_scan scan{read};
+  const auto low = after_name(request.cursor.empty() ? "" : request.cursor.substr(1));
+  for (const auto& prefix :
+       {group_rows_prefix(), std::string{"A"}, rows::facet_prefix(facet::paused),
+        rows::facet_prefix(facet::last_status, to_string(model::run_status::failed)),
+        rows::facet_prefix(facet::last_status, to_string(model::run_status::timed_out))})
+    scan.add_all(prefix, low);
+  const auto end = page_by_name(read, scan, [&](const merged_scan::item& row) {
+    const auto name = row.id();
+    if (name.starts_with(group_mark))
+      groups[name.substr(1)].workflows
+        = read.take(model::decode<group_size>(row.value)).value_or(group_size{}).workflows;
+    else if (const auto state = read.workflow(name); state && is_grouped(*state, request))
+      groups[workflow_group_of(name)].add_health(*state);
+    return page_step::listed;
+  });
+  return {.found = {}, .cursor = group_mark + end.cursor, .more = end.more};
+}
+
 } // namespace
 
 json_result workflow_groups(const shard_reader& from, const query& request) {
   reader read{from};
   std::map<std::string, workflow_group_counts> groups;
   const auto add = [&](const workflow_state& state) {
-    const auto name = model::plain_name(state.workflow_id);
-    if (state.latest_version != 0 && !state.trial
-        && model::environment_of(state.workflow_id) == request.filter.environment)
-      groups[std::string{name.substr(0, name.rfind('.') + 1)}].add(state);
+    if (!is_grouped(state, request))
+      return;
+    auto& counts = groups[workflow_group_of(state.workflow_id)];
+    ++counts.workflows;
+    counts.add_health(state);
   };
-  const auto page = request.statuses.empty() && !request.inactive
+  const auto page = uses_stored_sizes(read, request) ? read_stored_sizes(read, request, groups)
+                    : request.statuses.empty() && !request.inactive
                       ? visit_all_workflows(read, request, add)
                       : visit_workflows_by_status(read, request, add);
   json::array elements;

@@ -111,9 +111,9 @@ void version_store::store_snapshot(model::properties_snapshot snapshot) {
 
 status version_store::update_catalog() {
   if (state_.latest_version == 0)
-    return index_workflow(state_, nullptr, ctx_, out_.rows);
+    return index_workflow(state_, nullptr, ctx_, out_);
   const auto definition = default_definition();
-  return definition ? index_workflow(state_, &(*definition)->workflow, ctx_, out_.rows)
+  return definition ? index_workflow(state_, &(*definition)->workflow, ctx_, out_)
                     : definition.error();
 }
 
@@ -124,7 +124,7 @@ status version_store::on(const record_uses& report) {
           && report.computed.front().instance_id <= state_.deleted_instance_id))
     return unit{};
   const auto definition = TUTTI_TRY(default_definition());
-  return index_workflow(state_, &definition->workflow, ctx_, out_.rows, &report);
+  return index_workflow(state_, &definition->workflow, ctx_, out_, &report);
 }
 
 status version_store::on(const set_alias& request) {
