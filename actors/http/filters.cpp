@@ -238,4 +238,13 @@ status filter_reader::check_leniently() const {
   return mistake_ || std::ranges::any_of(asked_.query, is_filter) ? check(others) : status{unit{}};
 }
 
+std::optional<std::string> cursor_of_all(filter_reader& filters) {
+  auto cursor = filters.text("cursor");
+  if (filters.flag("all"))
+    return cursor;
+  if (!cursor.empty())
+    filters.refuse("cursor", cursor, "no cursor without all=true");
+  return std::nullopt;
+}
+
 } // namespace tutti::http

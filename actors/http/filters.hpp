@@ -54,4 +54,7 @@ private:
   std::optional<error> mistake_;
 };
 
+/// Nothing for a summary. With `all=true`, the route has pages instead.
+std::optional<std::string> cursor_of_all(filter_reader& filters);
+
 } // namespace tutti::http

@@ -69,16 +69,6 @@ survey::query run_query(filter_reader& filters, std::int64_t first, std::int64_t
   return asked;
 }
 
-/// Nothing for a summary. With `all=true`, the route has pages instead.
-std::optional<std::string> cursor_of_all(filter_reader& filters) {
-  auto cursor = filters.text("cursor");
-  if (filters.flag("all"))
-    return cursor;
-  if (!cursor.empty())
-    filters.refuse("cursor", cursor, "no cursor without all=true");
-  return std::nullopt;
-}
-
 json_result survey_runs(survey_call& call) {
   const auto asked = run_query(call.filters, 50);
   const auto filter = read_run_filter(call.filters);
@@ -348,7 +338,8 @@ json_result survey_stale_runs(survey_call& call) {
                                       .range = read_key_range(filters),
                                       .downstream = filters.text("downstream").empty()
                                                     || filters.flag("downstream"),
-                                      .now = call.deps.now()};
+                                      .now = call.deps.now(),
+                                      .cursor = cursor_of_all(filters)};
   if (!query.focus.starts_with("signal:") && !query.focus.starts_with("workflow:"))
     filters.refuse("focus", query.focus, "signal:NAME or workflow:ID");
   const auto ok = filters.check();

@@ -223,9 +223,14 @@ void add_project_routes(route_table& to, const deps_ptr& deps) {
     const auto row = TUTTI_TRY(project_row_in_path(*deps, read.asked()));
     return boost::json::value(model::project_json(row.project));
   });
-  add_read(to, view, one + "/usage", [deps](param_reader& read) {
-    const auto row = project_row_in_path(*deps, read.asked());
-    return row ? engine::views::project_usage(deps->rows, row->project) : row.error();
+  add_read(to, view, one + "/usage", [deps](param_reader& read) -> engine::views::json_result {
+    const auto row = TUTTI_TRY(project_row_in_path(*deps, read.asked()));
+    filter_reader filters{read.asked(), deps->now()};
+    const auto cursor = cursor_of_all(filters);
+    // Released clients may send other parameters.
+    TUTTI_TRY(filters.text("all").empty() && filters.text("cursor").empty() ? status{unit{}}
+                                                                            : filters.check());
+    return engine::views::project_usage(deps->rows, row.project, cursor);
   });
   to.add(needs::admin_cluster, {"POST", all,
                                 [deps](const request& asked, const responder& answer) {

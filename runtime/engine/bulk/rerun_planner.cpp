@@ -65,6 +65,10 @@ public:
         fmt::format("the selected partitions need more than {} runs or {} workflows; select fewer, "
                     "or rerun a range with [from] and [to]",
                     selected_keys_max, bulk_items_max));
+    if (links_.incomplete() && std::ssize(ids) == bulk_items_max)
+      plan_.warnings.push_back(fmt::format("The rerun covers only the nearest {} workflows. List "
+                                           "the stale runs afterwards, and rerun their workflows",
+                                           bulk_items_max));
     warn_of_omitted(selected);
     TUTTI_TRY(check_bounds(ids));
     for (const auto& id : order_)
@@ -296,7 +300,7 @@ private:
   time_ms now_;
   const bulk_request& request_;
   views::survey::event_finder events_{read_, rerun_plan_reads_max};
-  views::survey::link_walker links_{read_};
+  views::survey::link_walker links_{read_, bulk_items_max};
   views::survey::key_states keys_{read_, events_, now_};
   std::map<std::string, node> nodes_;
   std::map<std::string, cron::zone> zones_;

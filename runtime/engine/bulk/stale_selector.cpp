@@ -19,10 +19,27 @@ constexpr time_ms stale_wait_per_key_ms = 5;
 
 views::json_result list_selected_stale_runs(const planning_context& context, const bulk_spec& spec,
                                             const stale_selector& selector) {
-  return views::survey::stale_runs(*context.rows,
-                                   {.focus = spec.focus,
-                                    .range = {.from = selector.from, .to = selector.to},
-                                    .now = context.around.now});
+  constexpr auto pages_max = 10;
+  constexpr std::size_t runs_max = 20'000;
+  views::survey::stale_run_query query{.focus = spec.focus,
+                                       .range = {.from = selector.from, .to = selector.to},
+                                       .now = context.around.now,
+                                       .cursor = ""};
+  boost::json::array runs;
+  std::set<std::string> earlier;
+  auto is_incomplete = false;
+  auto more = true;
+  for (auto pages = 0; more && pages < pages_max && runs.size() < runs_max; ++pages) {
+    auto page = TUTTI_TRY(views::survey::stale_runs(*context.rows, query));
+    for (auto& run : page.at("runs").as_array())
+      if (earlier.insert(boost::json::serialize(run)).second)
+        runs.push_back(std::move(run));
+    is_incomplete = is_incomplete || page.at("incomplete") == true;
+    more = page.at("page_info").at("has_next_page").as_bool();
+    query.cursor = more ? page.at("page_info").at("end_cursor").as_string().c_str() : "";
+  }
+  return boost::json::value(
+    boost::json::object{{"runs", std::move(runs)}, {"incomplete", is_incomplete || more}});
 }
 
 /// Stays the same when a restart or `start_on` gives the key another run. Keys can share it.
@@ -61,7 +78,8 @@ result<bulk_plan> plan_stale_restarts(const planning_context& context, bulk_plan
   plan.id = fmt::format("{:016x}", stable_hash(fmt::format("{}", fmt::join(selector.planned, " ")),
                                                plan.spec.request_digest));
   plan.unplanned_count = std::ssize(selector.planned);
-  plan.workflows.assign(workflows.begin(), workflows.end());
+  if (std::ssize(workflows) <= bulk_items_max)
+    plan.workflows.assign(workflows.begin(), workflows.end());
   if (listed.at("incomplete") == true)
     plan.warnings.emplace_back("Not all keys were checked, so other runs may stay stale");
   if (!workflows.empty())

@@ -248,6 +248,47 @@ TEST_CASE("the later dates of a repair are listed as waiting for it") {
   CHECK(listed == "20260102 ready;20260103 waiting;20260104 waiting;");
 }
 
+TEST_CASE("pages of any size have all stale runs") {
+  world w;
+  let_jobs_end(w);
+  std::set<std::string> expected;
+  for (auto day = 0; day < 3; ++day)
+    send_day(w, day);
+  for (auto number = 0; number < 7; ++number) {
+    const auto id = fmt::format("w{}", number);
+    push_waiting(w, id, number < 3 ? "raw" : fmt::format("w{}", number - 2));
+    for (auto day = 0; day < 3; ++day)
+      start_day(w, id, day);
+    expected.insert({id + " 20260101", id + " 20260103"});
+  }
+  w.pass(1);
+  send_day(w, 0);
+  send_day(w, 2);
+  views::survey::stale_run_query query{.focus = "signal:raw", .now = w.now};
+  SUBCASE("one workflow") {
+    query.page_workflows = 1;
+  }
+  SUBCASE("three workflows") {
+    query.page_workflows = 3;
+  }
+  SUBCASE("one key") {
+    query.page_reads = 1;
+  }
+  CHECK(views::survey::stale_runs(w.reader(), query)->at("incomplete") == true);
+  std::set<std::string> listed;
+  query.cursor = "";
+  for (auto more = true; more;) {
+    const auto page = views::survey::stale_runs(w.reader(), query).value();
+    CHECK(page.at("incomplete") == false);
+    for (const auto& run : page.at("runs").as_array())
+      listed.insert(string_at(run, "workflow_id") + " " + string_at(run, "partition"));
+    more = page.at("page_info").at("has_next_page").as_bool();
+    query.cursor = more ? string_at(page.at("page_info"), "end_cursor") : "WQ.WQ";
+  }
+  CHECK(listed == expected);
+  CHECK(views::survey::stale_runs(w.reader(), query).error().code == ec::bad_request);
+}
+
 TEST_CASE("a key whose producer fails again is not started") {
   world w;
   make_stale_chain(w);

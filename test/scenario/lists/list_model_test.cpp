@@ -1,4 +1,6 @@
 #include "runtime/base/text.hpp"
+#include "runtime/engine/index/groups.hpp"
+#include "runtime/engine/views/projects/usage.hpp"
 #include "runtime/engine/views/survey/failures.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "test/scenario/lists/list_world.hpp"
@@ -224,7 +226,84 @@ TEST_CASE("each list equals a filter over all workflows, before and after an upg
   for (const auto& one : w.workflows)
     REQUIRE(w.ask(workflow_entity(one.first), delete_workflow{"ana"}));
   w.pass_minutes(60);
-  CHECK(w.rows_of('e') + w.rows_of('Y') + w.rows_with_prefix("#rt") == 0);
+  CHECK(w.rows_of('e') + w.rows_of('Y') + w.rows_with_prefix("#rt")
+          + w.rows_with_prefix(group_rows_prefix())
+        == 0);
+}
+
+TEST_CASE("each part of an ID or a name finds its workflows, with a row for every second byte") {
+  list_world w;
+  w.add({.id = "sales.Load_orders_of_all_regions", .owner = "ana", .name = "regions"});
+  CHECK(w.rows_with_prefix(rows::facet_start(facet::name_suffix)) == 16);
+  w.add({.id = "fin.reload1", .owner = "ana", .name = "Größe of orders"});
+  const auto workflows = [&](const auto& page) { return find_workflows(w.reader(), page, 0); };
+  const auto compare = [&](const std::string& part) {
+    survey::query request;
+    request.filter.part = part;
+    lines expected;
+    for (const auto& [id, one] : w.workflows)
+      if (passes(one, request.filter))
+        expected.insert(id);
+    REQUIRE_MESSAGE(all_pages(request, {"workflow_id"}, workflows) == expected, part);
+  };
+  for (const auto& one : w.workflows)
+    for (const auto& whole : {one.first, one.second.name})
+      for (std::size_t at = 0; at < whole.size(); ++at)
+        for (std::size_t size = 1; at + size <= whole.size(); ++size)
+          compare(whole.substr(at, size));
+}
+
+TEST_CASE("the stored sizes of groups equal a count of all workflows, also after an upgrade") {
+  list_world w;
+  std::mt19937 random{2}; // NOLINT(bugprone-random-generator-seed): the case is repeatable
+  const auto compare = [&](bool is_stored) {
+    auto counting = w.reader();
+    counting.visible = [](auto, const auto&) { return true; };
+    const auto expected = survey::workflow_groups(counting, {}).value();
+    CHECK(survey::workflow_groups(w.reader(), {}).value() == expected);
+    CHECK(w.rows_with_prefix(group_rows_prefix())
+          == (is_stored ? expected.at("elements").as_array().size() : 0));
+  };
+  w.protocol = [] { return 5; };
+  for (auto number = 0; number < 201; ++number)
+    w.push(one_job(), {.workflow = fmt::format("old.w{}", number)});
+  add_random_workflows(w, random, 20);
+  compare(false);
+  w.raise_protocol();
+  w.finish_walks();
+  w.finish_walks();
+  REQUIRE(w.is_index_complete());
+  add_random_workflows(w, random, 20);
+  w.exit_code_of = nullptr;
+  w.start("old.w1");
+  w.start("old.w1");
+  compare(true);
+  for (const auto& one : w.workflows)
+    if (random() % 2 == 0)
+      REQUIRE(w.ask(workflow_entity(one.first), delete_workflow{"ana"}));
+  w.pass_minutes(1);
+  compare(true);
+}
+
+TEST_CASE("the pages of a project's usage count each of its workflows once") {
+  test::map_rows shard;
+  workflow_state state;
+  state.latest_version = state.active_count = 1;
+  for (auto number = 0; number < 15'300; ++number) {
+    state.workflow_id = fmt::format("w{}", number);
+    const std::array owners{"project:sales", "project:sales@pr", "project:sales2"};
+    shard.items[rows::workflow(state.workflow_id)] = model::encode(state);
+    shard.items[rows::facet_of(facet::owner, owners.at(number % 3), state.workflow_id)] = "";
+  }
+  const shard_reader from{[&](shard_no) -> const row_reader& { return shard; }, 1};
+  const auto first = views::project_usage(from, {.name = "sales"}).value();
+  const auto cursor = survey::text_in(first.at("page_info").as_object(), "end_cursor");
+  const auto second = views::project_usage(from, {.name = "sales"}, cursor).value();
+  CHECK(first.at("truncated") == true);
+  CHECK(first.at("active_runs") == 10'000);
+  CHECK(second.at("active_runs") == 200);
+  CHECK(second.at("page_info").at("has_next_page") == false);
+  CHECK(views::project_usage(from, {.name = "sales"}, "x").error().code == ec::bad_request);
 }
 
 TEST_CASE("the pages of attention have the workflows that the summary cannot inspect") {

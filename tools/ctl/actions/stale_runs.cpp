@@ -3,6 +3,7 @@
 #include "tools/ctl/actions/bulk_request.hpp"
 #include "tools/ctl/actions/lists.hpp"
 #include "tools/ctl/api/bulk_actions.hpp"
+#include "tools/ctl/api/paging.hpp"
 
 #include <map>
 #include <set>
@@ -26,6 +27,19 @@ std::string stale_runs_table(const invocation& call, const boost::json::array& r
 std::string stale_key_name(const json_value& run) {
   return compact(boost::json::array{member(run, "workflow_id"), member(run, "partition"),
                                     member(run, "run_ts"), member(run, "params")});
+}
+
+/// A run that others wait for can be on several pages.
+result<json_value> get_stale_runs(const invocation& call, const std::string& target) {
+  auto list = TUTTI_TRY(get_complete(call.link(), target));
+  std::set<std::string> seen;
+  boost::json::array runs;
+  for (const auto& run : elements_of(list, "runs"))
+    if (seen.insert(run_label(run) + stale_key_name(run)).second)
+      runs.push_back(run);
+  if (list.is_object())
+    list.as_object()["runs"] = std::move(runs);
+  return list;
 }
 
 exit_code print_stale_restarts(const invocation& call, const boost::json::array& planned,
@@ -106,7 +120,7 @@ std::string stale_limit_note(const json_value& response) {
 }
 
 exit_code show_stale_runs(const invocation& call, const std::string& target) {
-  const auto plan = call.link().get(target);
+  const auto plan = get_stale_runs(call, target);
   if (!plan)
     return report(call, plan.error(), "tutti lineage");
   const auto& runs = elements_of(*plan, "runs");
@@ -122,7 +136,7 @@ exit_code show_stale_runs(const invocation& call, const std::string& target) {
 
 exit_code rerun_stale_runs(const invocation& call, const std::string& focus,
                            const std::string& target) {
-  auto plan = call.link().get(target);
+  auto plan = get_stale_runs(call, target);
   if (!plan)
     return report(call, plan.error(), "tutti lineage");
   if (!call.json)
@@ -135,7 +149,7 @@ exit_code rerun_stale_runs(const invocation& call, const std::string& focus,
   auto action = post_bulk_action(call.link(), {{"action", "restart"}, {"stale", std::move(stale)}});
   if (action)
     action = follow_bulk_action(call, std::move(*action));
-  const auto after = action ? call.link().get(target) : action.error();
+  const auto after = action ? get_stale_runs(call, target) : action.error();
   if (!after)
     return report(call, after.error());
   return print_stale_restarts(call, elements_of(*plan, "runs"), *action,

@@ -129,7 +129,7 @@ exit_code handle_project_usage(const invocation& call) {
   boost::json::array usages;
   std::string remarks;
   const auto add = [&](const std::string& name) -> status {
-    auto usage = TUTTI_TRY(link.get(route_of_project(name) + "/usage"));
+    auto usage = TUTTI_TRY(get_complete(link, route_of_project(name) + "/usage"));
     for (const auto& id : strings_of(usage, "unmoved_workflows"))
       remarks.append(one_line(id)).append(" has the prefix, but was not moved into the project\n");
     if (text_of(usage, "truncated") == "true")

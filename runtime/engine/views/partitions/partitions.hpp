@@ -53,8 +53,13 @@ struct stale_run_query {
   /// and the runs that their repair will make stale.
   bool downstream = true;
   time_ms now = 0;
+  /// Without one, a response that has a next page is `incomplete`.
+  std::optional<std::string> cursor{};
+  std::size_t page_workflows = 1000;
+  std::size_t page_reads = 300'000;
 };
 
+/// Each page has the runs that its runs wait for, so those can be on several pages.
 json_result stale_runs(const shard_reader& from, const stale_run_query& query);
 
 } // namespace tutti::engine::views::survey

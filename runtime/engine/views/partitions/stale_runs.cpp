@@ -1,18 +1,22 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/keys/inputs.hpp"
+#include "runtime/engine/views/lists/key_cursor.hpp"
 #include "runtime/engine/views/partitions/key_states.hpp"
 #include "runtime/engine/views/partitions/partitions.hpp"
 #include "runtime/engine/views/partitions/signal_links.hpp"
 #include "runtime/engine/views/survey/record_dates.hpp"
 
+#include <charconv>
 #include <set>
 
 namespace tutti::engine::views::survey {
 
 namespace {
 
-constexpr std::size_t stale_run_reads_max = 300'000;
+/// A page may read this much more to finish its last key.
+constexpr std::size_t stale_key_reads_max = 100'000;
+constexpr std::size_t stale_position_max = 100'000;
 constexpr std::size_t stale_run_page_size = 500;
 constexpr int stale_run_passes_max = 5;
 
@@ -56,57 +60,120 @@ void plan_repair(planned_repairs& repairs, const key_state& key) {
   oldest = std::min(oldest, own);
 }
 
-/// Replaces `repairs` with those of the listed runs.
-json_result list_stale_runs(const shard_reader& from, const stale_run_query& query,
-                            planned_repairs& repairs) {
-  reader read{from};
-  event_finder events{read, stale_run_reads_max};
-  link_walker links{read};
-  const auto ids = TUTTI_TRY(links.focused(query.focus, query.downstream, events));
-  key_states keys{read, events, query.now, std::exchange(repairs, {})};
-  std::set<const key_state*> seen;
-  std::vector<const key_state*> ordered;
-  auto is_migrating = false;
-  for (const auto& id : ids) {
-    const auto workflow = read.workflow(id).value_or(workflow_state{});
-    is_migrating = is_migrating || lacks_records(workflow);
+/// Where a page starts among the focused workflows. The index applies if the workflow is gone.
+struct stale_position {
+  std::size_t index = 0;
+  std::string workflow_id{};
+  std::string after_key{};
+
+  std::string cursor() const {
+    return encode_key_cursor({std::to_string(index) + ":" + workflow_id, after_key});
+  }
+};
+
+result<stale_position> read_stale_position(const std::string& cursor) {
+  const auto parts = TUTTI_TRY(decode_key_cursor(cursor));
+  const auto& place = parts[0];
+  stale_position out{.workflow_id = place.substr(place.find(':') + 1), .after_key = parts[1]};
+  std::from_chars(place.data(), place.data() + place.size(), out.index);
+  if (!cursor.empty() && (out.cursor() != cursor || out.index > stale_position_max))
+    return bad_key_cursor(cursor);
+  return out;
+}
+
+class stale_run_page {
+public:
+  stale_run_page(const shard_reader& from, const stale_run_query& query, planned_repairs assumed)
+    : read_(from),
+      query_(query),
+      keys_(read_, events_, query.now, std::move(assumed)) {}
+
+  /// Adds the repairs of the listed runs.
+  json_result list(planned_repairs& repairs) {
+    const auto cursor = query_.cursor.value_or("");
+    const auto start = TUTTI_TRY(read_stale_position(cursor));
+    const auto next = TUTTI_TRY(add_workflows(start));
+    json::array listed;
+    for (const auto* key : ordered_)
+      if (key->record.success && key->needs_refresh()) {
+        listed.push_back(stale_run_json(read_, *key));
+        plan_repair(repairs, *key);
+      }
+    const auto more = !next.empty();
+    // Later pages do not know what the repairs of this one will outdate.
+    const auto omits_runs = more && (!query_.cursor || (query_.downstream && !repairs.empty()));
+    json::object out{{"focus", text(query_.focus)},
+                     {"runs", std::move(listed)},
+                     {"incomplete",
+                      is_incomplete_ || omits_runs || events_.incomplete() || keys_.incomplete()}};
+    if (more || query_.cursor)
+      out["page_info"] = page_info(next, more);
+    return read_.finish(std::move(out));
+  }
+
+private:
+  /// Returns the cursor of the next page, if there is one.
+  result<std::string> add_workflows(stale_position at) {
+    const auto end = at.index + query_.page_workflows;
+    link_walker links{read_, std::min(end + 1, stale_position_max)};
+    const auto ids = TUTTI_TRY(links.focused(query_.focus, query_.downstream, events_));
+    if (const auto found = std::ranges::find(ids, at.workflow_id); found != ids.end())
+      at.index = static_cast<std::size_t>(found - ids.begin());
+    else
+      at.after_key.clear();
+    reads_end_ = events_.reads() + query_.page_reads;
+    for (; at.index < ids.size(); ++at.index, at.after_key.clear()) {
+      at.workflow_id = ids[at.index];
+      if (at.index == end || !TUTTI_TRY(add_keys(at.workflow_id, at.after_key)))
+        return at.cursor();
+    }
+    is_incomplete_ = is_incomplete_ || links.incomplete();
+    return std::string{};
+  }
+
+  /// Advances `after_key`. False if the page ends before the last key.
+  result<bool> add_keys(const std::string& id, std::string& after_key) {
+    const auto workflow = read_.workflow(id).value_or(workflow_state{});
+    is_incomplete_ = is_incomplete_ || lacks_records(workflow);
     // A client that restarts these runs would take an empty list for success.
-    if (is_migrating && query.downstream)
+    if (lacks_records(workflow) && query_.downstream)
       return with_reason({ec::unavailable,
                           "cannot list the stale runs of workflow [" + id
                             + "], because its runs from before the upgrade have not all been "
                               "indexed yet; try again after the upgrade"},
                          error_reason::upgrade_pending);
-    const auto scanned = widened_for_inputs(query.range, workflow.keys);
-    for (std::string cursor; events.spend();) {
-      auto records = read_key_records(read, id, scanned, cursor, stale_run_page_size);
+    const auto scanned = widened_for_inputs(query_.range, workflow.keys);
+    for (;;) {
+      auto records = read_key_records(read_, id, scanned, after_key, stale_run_page_size);
       if (records.empty())
-        break;
-      events.spend(records.size());
-      cursor = records.back().key.id();
-      std::erase_if(records,
-                    [&](const auto& record) { return !may_be_stale(record, query.range); });
+        return true;
       for (auto& record : records) {
-        const auto& key = keys.of(id, std::move(record));
-        keys.check_outputs(key);
-        if (key.needs_refresh() && query.downstream)
-          add_with_producers(keys, &key, seen, ordered);
-        else if (key.needs_refresh())
-          ordered.push_back(&key);
+        if (events_.reads() >= reads_end_ || !events_.spend())
+          return false;
+        after_key = record.key.id();
+        if (may_be_stale(record, query_.range))
+          add_key(keys_.of(id, std::move(record)));
       }
     }
   }
-  json::array listed;
-  for (const auto* key : ordered)
-    if (key->record.success && key->needs_refresh()) {
-      listed.push_back(stale_run_json(read, *key));
-      plan_repair(repairs, *key);
-    }
-  return read.finish(json::object{{"focus", text(query.focus)},
-                                  {"runs", std::move(listed)},
-                                  {"incomplete", is_migrating || events.incomplete()
-                                                   || links.incomplete() || keys.incomplete()}});
-}
+
+  void add_key(const key_state& key) {
+    keys_.check_outputs(key);
+    if (key.needs_refresh() && query_.downstream)
+      add_with_producers(keys_, &key, seen_, ordered_);
+    else if (key.needs_refresh())
+      ordered_.push_back(&key);
+  }
+
+  reader read_;
+  const stale_run_query& query_;
+  event_finder events_{read_, query_.page_reads + stale_key_reads_max};
+  key_states keys_;
+  std::size_t reads_end_ = 0;
+  std::set<const key_state*> seen_;
+  std::vector<const key_state*> ordered_;
+  bool is_incomplete_ = false;
+};
 
 } // namespace
 
@@ -115,8 +182,8 @@ json_result list_stale_runs(const shard_reader& from, const stale_run_query& que
 json_result stale_runs(const shard_reader& from, const stale_run_query& query) {
   planned_repairs repairs;
   for (auto pass = 1;; ++pass) {
-    const auto assumed = repairs;
-    auto listed = list_stale_runs(from, query, repairs);
+    const auto assumed = std::exchange(repairs, {});
+    auto listed = stale_run_page{from, query, assumed}.list(repairs);
     if (!listed || !query.downstream || repairs == assumed)
       return listed;
     if (pass == stale_run_passes_max) {

@@ -2,7 +2,9 @@
 
 #include "runtime/engine/share/project_limits.hpp"
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/views/survey/reader.hpp"
 #include "runtime/engine/views/why/permit_wait.hpp"
+#include "runtime/model/environments/names.hpp"
 
 namespace tutti::engine::views {
 
@@ -32,38 +34,49 @@ result<std::int64_t> slots_of_run(const shard_reader& from, const std::string& p
   });
 }
 
+/// The first page has all that is under the prefixes of the project, and all iterations.
+prefix_set dispatching_scope(const std::string& project, const std::vector<std::string>& workflows,
+                             bool is_first_page) {
+  const prefix_set common{
+    {"maestro_", project + ".", std::string{model::environment_marker} + project + "--"}};
+  auto prefixes = is_first_page ? common.prefixes() : std::vector<std::string>{};
+  for (const auto& id : workflows)
+    if (!common.contains(id))
+      prefixes.push_back(id + '\0');
+  return prefix_set{std::move(prefixes)};
+}
+
 result<project_slots> count_dispatched_jobs(const shard_reader& from, const std::string& project,
-                                            const std::set<std::string>& workflows) {
-  project_slots slots;
+                                            const prefix_set& scope) {
+  survey::reader read{from};
+  survey::merged_scan scan{read, false, dispatched_steps_read_max};
+  scan.add_names({'X', static_cast<char>(entity_kind::step)}, scope);
   std::map<std::pair<std::string, std::int64_t>, dispatching_run> runs;
-  std::size_t read_count = 0;
-  const auto add = [&](std::string_view, const entity_id& step) {
+  while (const auto row = runs.size() < dispatching_runs_read_max ? scan.next() : std::nullopt) {
+    const auto step = TUTTI_TRY(model::decode<entity_id>(row->value));
     const auto& id = step.workflow_id;
-    if (is_inline(id) || workflows.contains(id) || charged_project_name(id, {}, true) == project) {
-      auto& found = runs[{id, is_inline(id) ? 0 : step.instance_id}];
-      found.run = instance_entity(id, step.instance_id, step.run_id);
-      found.step_ids.push_back(step.step_id);
-    }
-    slots.is_truncated = ++read_count == dispatched_steps_read_max
-                         || runs.size() == dispatching_runs_read_max;
-    return !slots.is_truncated;
-  };
-  const auto [begin, end] = rows::table('X');
-  for (shard_no shard = 0; shard < from.shards && !slots.is_truncated; ++shard)
-    TUTTI_TRY(scan_rows<entity_id>(from.rows(shard), begin, end, add));
+    auto& found = runs[{id, is_inline(id) ? 0 : step.instance_id}];
+    found.run = instance_entity(id, step.instance_id, step.run_id);
+    found.step_ids.push_back(step.step_id);
+  }
+  project_slots slots{.is_truncated = scan.more()};
   for (const auto& entry : runs) {
     const auto used = TUTTI_TRY(slots_of_run(from, project, entry.second));
     slots.used += used;
   }
-  return slots;
+  return read.finish(slots);
 }
 
 } // namespace
 
 result<project_slots> read_project_slots(const shard_reader& from, const model::project& project,
-                                         const std::set<std::string>& workflows) {
+                                         const std::vector<std::string>& workflows,
+                                         bool is_first_page) {
   if (!project.limits.max_slots)
-    return count_dispatched_jobs(from, project.name, workflows);
+    return count_dispatched_jobs(from, project.name,
+                                 dispatching_scope(project.name, workflows, is_first_page));
+  if (!is_first_page)
+    return project_slots{};
   const auto use = TUTTI_TRY(read_tag_use(from, project_slot_tag(project).name));
   return project_slots{use.used, use.waiting + use.parked};
 }

@@ -3,8 +3,8 @@
 #include "runtime/engine/views/views.hpp"
 #include "runtime/model/projects/project.hpp"
 
-#include <set>
 #include <string>
+#include <vector>
 
 namespace tutti::engine::views {
 
@@ -15,8 +15,9 @@ struct project_slots {
 };
 
 /// Without `max_slots`, steps request no permit, so this counts the dispatched jobs. `workflows`
-/// are those that the project owns.
+/// are a page of those that the project owns.
 result<project_slots> read_project_slots(const shard_reader& from, const model::project& project,
-                                         const std::set<std::string>& workflows);
+                                         const std::vector<std::string>& workflows,
+                                         bool is_first_page);
 
 } // namespace tutti::engine::views

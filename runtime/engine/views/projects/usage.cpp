@@ -5,8 +5,10 @@
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/state/blob.hpp"
 #include "runtime/engine/state/deployment.hpp"
+#include "runtime/engine/views/lists/key_cursor.hpp"
 #include "runtime/engine/views/projects/slots.hpp"
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/views/survey/reader.hpp"
 
 namespace tutti::engine::views {
 
@@ -20,10 +22,49 @@ std::string with_open_text(std::string key) {
   return key;
 }
 
+struct owned_page {
+  std::vector<std::string> ids{};
+  std::string cursor{}; ///< empty on the last page
+};
+
+result<owned_page> read_owned_page(const shard_reader& from, const std::string& project,
+                                   std::size_t size, const std::string& cursor) {
+  auto last = TUTTI_TRY(survey::decode_key_cursor(cursor));
+  survey::reader read{from};
+  survey::merged_scan scan{read, false, size};
+  // The owner either ends here, or continues with an environment.
+  scan.add_names(rows::facet_start(facet::owner, model::project_owner(project)),
+                 prefix_set{{std::string(1, '\0'), "@"}}, last[0] + '\0' + last[1] + '\1');
+  owned_page page;
+  while (const auto row = scan.next()) {
+    last = {row->id(), row->key.c_str() + row->key.find('\0') + 1};
+    page.ids.push_back(last[1]);
+  }
+  if (scan.more())
+    page.cursor = survey::encode_key_cursor(last);
+  return read.finish(std::move(page));
+}
+
+result<std::int64_t> bundle_bytes_of(const shard_reader& from,
+                                     const std::vector<std::string>& holders) {
+  constexpr std::size_t bundles_read_max = 200'000;
+  std::int64_t bytes = 0;
+  std::size_t read_count = 0;
+  const auto add = [&](std::string_view, const blob_manifest& bundle) {
+    // A deployed workflow has only a reference to the project's bundle.
+    bytes += bundle.project.empty() ? bundle.size : 0;
+    return ++read_count < bundles_read_max;
+  };
+  for (const auto& holder : holders) {
+    const model::blob_scope scope{holder};
+    const auto [begin, end] = blob_manifest_range(scope);
+    TUTTI_TRY(scan_rows<blob_manifest>(from.of(blob_owner(scope, from.shards)), begin, end, add));
+  }
+  return bytes;
+}
+
 status add_project_runs(json::object& out, const shard_reader& from,
-                        const model::project& project) {
-  const auto ids = TUTTI_TRY(project_workflows(from, project.name, project_workflows_read_max));
-  const auto slots = TUTTI_TRY(read_project_slots(from, project, {ids.begin(), ids.end()}));
+                        const std::vector<std::string>& ids) {
   std::int64_t active = 0;
   std::int64_t queued = 0;
   for (const auto& id : ids) {
@@ -34,9 +75,6 @@ status add_project_runs(json::object& out, const shard_reader& from,
   out["workflows"] = std::ssize(ids);
   out["active_runs"] = active;
   out["queued_runs"] = queued;
-  out["used_slots"] = slots.used;
-  out["waiting_steps"] = slots.waiting;
-  out["truncated"] = slots.is_truncated || ids.size() == project_workflows_read_max;
   return unit{};
 }
 
@@ -44,19 +82,7 @@ status add_project_runs(json::object& out, const shard_reader& from,
 
 result<std::vector<std::string>>
 project_workflows(const shard_reader& from, const std::string& project, std::size_t count_max) {
-  const auto own = rows::facet_prefix(facet::owner, model::project_owner(project));
-  std::vector<std::string> ids;
-  const auto add = [&](std::string_view key, std::string_view) {
-    key.remove_suffix(1);
-    ids.emplace_back(key.substr(key.find('\0') + 1));
-    return ids.size() < count_max;
-  };
-  for (const auto& prefix : {own, with_open_text(own) + '@'}) {
-    const auto [begin, end] = rows::range_of_prefix(prefix);
-    for (shard_no shard = 0; shard < from.shards && ids.size() < count_max; ++shard)
-      TUTTI_TRY(from.rows(shard).scan(begin, end, add));
-  }
-  return ids;
+  return TUTTI_TRY(read_owned_page(from, project, count_max, {})).ids;
 }
 
 result<std::vector<std::string>> unmoved_workflows(const shard_reader& from,
@@ -82,30 +108,33 @@ result<std::vector<std::string>> unmoved_workflows(const shard_reader& from,
 }
 
 result<std::int64_t> project_bundle_bytes(const shard_reader& from, const std::string& project) {
-  constexpr std::size_t bundles_read_max = 200'000;
   auto holders = TUTTI_TRY(project_workflows(from, project, project_workflows_read_max));
   holders.insert(holders.begin(), project_blob_scope(project).workflow_id);
-  std::int64_t bytes = 0;
-  std::size_t read_count = 0;
-  const auto add = [&](std::string_view, const blob_manifest& bundle) {
-    // A deployed workflow has only a reference to the project's bundle.
-    bytes += bundle.project.empty() ? bundle.size : 0;
-    return ++read_count < bundles_read_max;
-  };
-  for (const auto& holder : holders) {
-    const model::blob_scope scope{holder};
-    const auto [begin, end] = blob_manifest_range(scope);
-    TUTTI_TRY(scan_rows<blob_manifest>(from.of(blob_owner(scope, from.shards)), begin, end, add));
-  }
-  return bytes;
+  return bundle_bytes_of(from, holders);
 }
 
-json_result project_usage(const shard_reader& from, const model::project& project) {
+json_result project_usage(const shard_reader& from, const model::project& project,
+                          const std::optional<std::string>& cursor) {
+  const auto is_first = !cursor || cursor->empty();
+  auto page = TUTTI_TRY(
+    read_owned_page(from, project.name, project_workflows_read_max, cursor.value_or("")));
+  const auto more = !page.cursor.empty();
   json::object out{{"project", text(project.name)}};
-  TUTTI_TRY(add_project_runs(out, from, project));
-  const auto bytes = TUTTI_TRY(read_project_bytes(from.rows, from.shards, project.name));
-  const auto bundles = TUTTI_TRY(project_bundle_bytes(from, project.name));
-  const auto unmoved = TUTTI_TRY(unmoved_workflows(from, project.name));
+  TUTTI_TRY(add_project_runs(out, from, page.ids));
+  const auto slots = TUTTI_TRY(read_project_slots(from, project, page.ids, is_first));
+  out["used_slots"] = slots.used;
+  out["waiting_steps"] = slots.waiting;
+  out["truncated"] = slots.is_truncated || (more && !cursor);
+  if (more || cursor)
+    out["page_info"] = page_info(page.cursor, more);
+  std::int64_t bytes = 0;
+  std::vector<std::string> unmoved;
+  if (is_first) {
+    bytes = TUTTI_TRY(read_project_bytes(from.rows, from.shards, project.name));
+    unmoved = TUTTI_TRY(unmoved_workflows(from, project.name));
+    page.ids.insert(page.ids.begin(), project_blob_scope(project.name).workflow_id);
+  }
+  const auto bundles = TUTTI_TRY(bundle_bytes_of(from, page.ids));
   out["stored_bytes"] = bytes + bundles;
   out["bundle_bytes"] = bundles;
   out["unmoved_workflows"] = json::value_from(unmoved);
