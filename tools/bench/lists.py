@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """The server's CPU time for the main lists, in ms, as projects of 1,000 workflows are added.
 
+Each ratio compares with the first size.
+
     tools/bench/lists.py --bin build/release/bin --projects 5 500
 """
 import argparse
@@ -17,8 +19,10 @@ import nodes
 
 PROJECT_SIZE = 1000
 CLIENTS = 20
-LISTS = ["workflows", "workflows?q=m50.load_77", "workflow-groups", "runs", "runs/timeline?runs=500", "attention", "starts",
-         "starts?owner=project:team50", "catalog?kind=signal", "lineage?focus=team50.load_1", "projects/team50/usage"]
+LISTS = ["workflows", "workflows?production=true", "workflows?q=m50.load_77", "workflows?status=failed", "workflow-groups", "instances",
+         "runs", "runs?status=failed", "runs/timeline?runs=500", "late", "failures", "attention", "attention?all=true", "starts",
+         "starts?owner=project:team50", "catalog?kind=signal", "catalog?kind=signal&q=m50.load_77", "signal-names?q=m50.load_77",
+         "lineage?focus=team50.load_1", "stale-runs?focus=workflow:team50.load_10", "projects/team50/usage"]
 
 
 def call(node: nodes.Node, token: str, path: str, body: object = None) -> Any:
@@ -45,15 +49,16 @@ def add_workflow(node: nodes.Node, token: str, project: str, index: int) -> None
 
 def cpu_ms(node: nodes.Node, token: str, path: str) -> float:
     times = []
-    for _ in range(3):
+    for _ in range(5):
         before = nodes.cpu_seconds(node.process)
         call(node, token, path)
         times.append(nodes.cpu_seconds(node.process) - before)
-    return round(1000 * min(times), 1)
+    return round(1000 * min(times), 2)
 
 
 def measure(node: nodes.Node, admin: str, sizes: list[int]) -> None:
     member = call(node, admin, "tokens", {"user": "eve", "purpose": "bench"})["token"]
+    first_ms: dict[tuple[str, str], float] = {}
     for number in range(max(sizes)):
         project = f"team{(50 + 37 * number) % 1000}"
         call(node, admin, "projects", {"name": project})
@@ -62,8 +67,11 @@ def measure(node: nodes.Node, admin: str, sizes: list[int]) -> None:
         if number == 0:
             call(node, admin, "grants", {"subject": "eve", "role": "view", "scope": f"project:{project}"})
         for path in LISTS if number + 1 in sizes else []:
-            print(json.dumps({"workflows": (number + 1) * PROJECT_SIZE, "list": path, "admin_ms": cpu_ms(node, admin, path),
-                              "member_ms": cpu_ms(node, member, path)}), flush=True)
+            line: dict[str, object] = {"workflows": (number + 1) * PROJECT_SIZE, "list": path}
+            for caller, token in (("admin", admin), ("member", member)):
+                spent = cpu_ms(node, token, path)
+                line |= {f"{caller}_ms": spent, f"{caller}_ratio": round(spent / first_ms.setdefault((caller, path), spent), 1)}
+            print(json.dumps(line), flush=True)
 
 
 def main() -> None:
