@@ -7,7 +7,7 @@
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
-#include "runtime/engine/signal/source/index.hpp"
+#include "runtime/engine/signal/index.hpp"
 #include "runtime/engine/sink/rules.hpp"
 #include "runtime/engine/state/workflow.hpp"
 
@@ -81,7 +81,7 @@ status census_processor::walk_if_outdated() {
   state.has_records = true;
   state.policy = ctx_.options->retention;
   state.next_key = rows::table('W').first;
-  state.last_source.clear();
+  state.next_index_key.clear();
   return state.due == 0 ? walk() : status{unit{}};
 }
 
@@ -101,13 +101,13 @@ status census_processor::walk() {
     state.next_key = std::string{key} + '\0';
     return budget.spend(value.size());
   });
-  if (budget.has_room() && state.use_walks != 0)
-    TUTTI_TRY(check_sources(budget));
+  if (state.use_walks != 0)
+    TUTTI_TRY(check_signal_index(budget));
   // Workflows that were woken just now have yet to count themselves.
   if (budget.has_room() && out_.sends.empty()) {
     state.count_is_complete = true;
     state.next_key.clear();
-    state.last_source.clear();
+    state.next_index_key.clear();
     const auto lacks_uses = std::exchange(state.walk_lacks_uses, false);
     if (!state.has_use_index && state.use_walks != 0 && !lacks_uses)
       state.project_runs_since = TUTTI_TRY(after_last_run_end(*ctx_.rows));
@@ -130,21 +130,27 @@ void census_processor::check_uses(const std::string& workflow_id) {
   request_uses(workflow_entity(workflow_id));
 }
 
-/// A shard has a limit of sources, so only those that are woken count toward the slice.
-status census_processor::check_sources(slice_budget& budget) {
-  auto& last = mem_.state.last_source;
-  const auto check = [&](std::string_view, std::string_view value) {
-    // One damaged row must not hide the other sources.
-    const auto source = model::decode<source_state>(value);
-    if (!source)
-      return true;
-    last = source->definition.signal;
-    if (const auto is_indexed = is_source_indexed(*ctx_.rows, *source); is_indexed && *is_indexed)
-      return true;
-    request_uses(signal_entity(last));
-    return budget.spend(value.size());
-  };
-  return ctx_.rows->scan(rows::source(last) + '\0', rows::source("\xff"), check);
+status census_processor::check_signal_index(slice_budget& budget) {
+  // A signal that is not woken costs only a few reads.
+  constexpr std::size_t signals_per_item = 32;
+  auto& next = mem_.state.next_index_key;
+  std::size_t count = 0;
+  for (const auto& prefix : indexed_signal_prefixes()) {
+    const auto check = [&](std::string_view key, std::string_view) {
+      next = std::string{key} + '\0';
+      const std::string name = next.c_str() + prefix.size();
+      // One damaged row must not hide the other signals.
+      const auto missing = missing_signal_index(name, *ctx_.rows);
+      const auto is_indexed = missing ? missing->empty() : missing.error().code == ec::corrupt;
+      if (!is_indexed)
+        request_uses(signal_entity(name));
+      return (is_indexed && ++count % signals_per_item != 0) || budget.spend(key.size());
+    };
+    const auto from = std::max(prefix, next);
+    if (const auto end = rows::range_of_prefix(prefix).second; budget.has_room() && from < end)
+      TUTTI_TRY(ctx_.rows->scan(from, end, check));
+  }
+  return unit{};
 }
 
 void census_processor::request_uses(entity_id owner) {

@@ -25,7 +25,7 @@ private:
   status walk_if_outdated();
   status walk();
   void check_uses(const std::string& workflow_id);
-  status check_sources(slice_budget& budget);
+  status check_signal_index(slice_budget& budget);
   void request_uses(entity_id owner);
   /// Returns where to continue; empty after the last row.
   result<std::string> extend_some_timeouts(const extend_timeouts& downtime,

@@ -37,4 +37,9 @@ result<bool> has_use_index(const row_reader& reader) {
   return row ? result<bool>{row->has_use_index} : is_without_workflows(reader);
 }
 
+result<bool> has_signal_index(const row_reader& reader) {
+  const auto row = TUTTI_TRY(read_row<census_state>(reader, census_key));
+  return row && row->has_use_index;
+}
+
 } // namespace tutti::engine

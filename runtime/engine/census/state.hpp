@@ -26,11 +26,11 @@ struct census_state {
   bool has_records = false;     ///< a walk has started since protocol 5
   /// The walks that have started for the index of uses: one builds it, and the next verifies it.
   std::int64_t use_walks = 0;
-  bool walk_lacks_uses = false; ///< the current walk has met an unindexed workflow or source
+  bool walk_lacks_uses = false; ///< the current walk has met an unindexed workflow or signal
   bool has_use_index = false;   ///< a complete walk has met none
   /// With that index: the runs that ended since then have their `project_term`.
   time_ms project_runs_since = 0;
-  std::string last_source{}; ///< that the walk has checked; sources follow the workflows
+  std::string next_index_key{}; ///< where that walk continues after the workflows
 
   bool operator==(const census_state&) const = default;
 
@@ -47,7 +47,7 @@ struct census_state {
                       field(901, "walk_lacks_uses", &Self::walk_lacks_uses),
                       field(902, "has_use_index", &Self::has_use_index),
                       field(1092, "project_runs_since", &Self::project_runs_since),
-                      field(1170, "last_source", &Self::last_source));
+                      field(1170, "next_index_key", &Self::next_index_key));
   }
 };
 
@@ -62,5 +62,8 @@ bool census_is_outdated(const row_reader& reader, const retention_policy& policy
 
 /// Whether all workflows of the shard are in the index of uses.
 result<bool> has_use_index(const row_reader& reader);
+
+/// The same for its signals and sources. False for a shard that has never had a workflow.
+result<bool> has_signal_index(const row_reader& reader);
 
 } // namespace tutti::engine

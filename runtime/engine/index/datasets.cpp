@@ -1,6 +1,7 @@
 #include "runtime/engine/index/datasets.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/engine/index/name_grams.hpp"
 #include "runtime/engine/index/report_extent.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
@@ -33,6 +34,14 @@ std::string step_links_prefix(const std::string& workflow_id) {
   return rows::key_builder{rows::table_named("dataset_links")}.text(workflow_id).key;
 }
 
+searched_names searched_datasets(const dataset_links& all) {
+  searched_names names;
+  for (const auto& link : all.links)
+    (is_file_dataset(link.dataset) ? names.changing : names.lasting)
+      .insert(lower(link.dataset.name));
+  return names;
+}
+
 /// The rows that hold the links, and the empty ones by which readers find them. Nothing leads from
 /// a dataset to an environment.
 std::map<std::string, std::string> rows_of_links(const std::string& workflow_id,
@@ -56,6 +65,9 @@ std::map<std::string, std::string> rows_of_links(const std::string& workflow_id,
                       : dataset_links_key(workflow_id)]
       .links.push_back(link);
   }
+  if (is_production && is_by_step)
+    for (const auto& key : name_gram_keys(name_kind::dataset, searched_datasets(all), workflow_id))
+      stored.try_emplace(key);
   for (const auto& [key, group] : groups)
     stored[key] = model::encode(group);
   return stored;

@@ -2,6 +2,7 @@
 
 #include "runtime/base/invariant.hpp"
 #include "runtime/engine/definition/uses.hpp"
+#include "runtime/engine/index/name_grams.hpp"
 #include "runtime/model/connections/connection.hpp"
 #include "runtime/model/environments/names.hpp"
 
@@ -117,13 +118,17 @@ void add_computed_uses(workflow_uses& row, const model::workflow& definition,
 
 std::set<std::string> use_keys(const std::string& workflow_id, const workflow_uses& row) {
   std::set<std::string> keys;
+  searched_names signals;
   for (const auto& used : row.uses) {
+    if (used.kind == use_kind::signal)
+      (used.is_computed() ? signals.changing : signals.lasting).insert(used.name);
     keys.insert(rows::use_prefix(used.kind, used.name).append(workflow_id) + '\0');
     if (used.role == use_role::announces)
       keys.insert(rows::facet_of(facet::producer, used.name, workflow_id));
   }
   for (const auto kind : row.truncated)
     keys.insert(rows::facet_of(facet::truncated_uses, to_string(kind), workflow_id));
+  keys.merge(name_gram_keys(name_kind::signal, signals, workflow_id));
   return keys;
 }
 

@@ -82,7 +82,7 @@ struct use {
 };
 
 /// A step sends its workflow the names that it has computed. The census sends none, so that a
-/// workflow or source of an older release indexes its definition. Stored.
+/// workflow or signal of an older release indexes its definition. Stored.
 struct record_uses {
   static constexpr message_traits traits{.name = "record_uses", .protocol = 6};
 

@@ -495,6 +495,11 @@ inline constexpr std::array all_tables{
              .owner = "permits",
              .key = "number",
              .purge = purge_scope::none},
+  table_info{.id = table_id{"#ng"},
+             .name = "name_grams",
+             .owner = "workflow or signal",
+             .key = "kind (1), gram, name, workflow",
+             .purge = purge_scope::none},
 };
 
 /// The ID of a table. An unknown name does not compile.

@@ -7,12 +7,12 @@
 #include "runtime/engine/signal/checks.hpp"
 #include "runtime/engine/signal/declarations.hpp"
 #include "runtime/engine/signal/entity.hpp"
+#include "runtime/engine/signal/index.hpp"
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/signal/payload.hpp"
 #include "runtime/engine/signal/retention.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/signal/search.hpp"
-#include "runtime/engine/signal/source/index.hpp"
 #include "runtime/engine/signal/source/rules.hpp"
 #include "runtime/engine/signal/unblocked.hpp"
 #include "runtime/engine/signal/withdrawal.hpp"
@@ -210,7 +210,10 @@ public:
     return change_source(mem_.name(), request, ctx_, out_);
   }
 
-  status on(const record_uses&) { return index_stored_source(mem_.name(), *ctx_.rows, out_); }
+  status on(const record_uses&) {
+    out_.rows = TUTTI_TRY(missing_signal_index(mem_.name(), *ctx_.rows));
+    return unit{};
+  }
 
   status on(const ask_values& request) {
     auto response = payload_value(mem_.name(), request, ctx_);
@@ -229,7 +232,7 @@ public:
     invariant(state.told <= state.latest, "listeners hear only of instances that exist");
     if (state != before_)
       write_row(rows::signal(mem_.name()), state);
-    return unit{};
+    return update_signal_grams(mem_.name(), before_.latest > 0, ctx_, out_);
   }
 
 private:

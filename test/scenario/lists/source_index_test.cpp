@@ -14,7 +14,7 @@ namespace {
 using source_names = std::set<std::string>;
 
 struct indexed_source_world : list_world {
-  std::mt19937 dice{1}; // NOLINT(bugprone-random-generator-seed): the case is repeatable
+  std::mt19937 dice{1};
 
   std::string pick(const std::vector<std::string>& all) { return all[dice() % all.size()]; }
 

@@ -1,5 +1,6 @@
 #include "runtime/engine/census/state.hpp"
 #include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/signal/index.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/signal/source/decode.hpp"
 #include "runtime/engine/signal/source/index.hpp"
@@ -83,9 +84,11 @@ private:
         stored.emplace(key);
       return true;
     });
-    const auto is_required = engine::load_census({}, shard).value().state.has_use_index;
+    const auto is_required = engine::has_signal_index(shard).value();
     if ((is_required || !stored.empty()) && stored != engine::source_index_keys(source))
       violation("the index rows differ from the source");
+    if (is_required && !engine::missing_signal_index(topic_signal, shard).value().empty())
+      violation("a search cannot find the signal");
   }
 
   bool is_complete() const override { return looks_left_ == 0; }

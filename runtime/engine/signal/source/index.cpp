@@ -52,12 +52,6 @@ std::set<std::string> source_index_keys(const source_state& source) {
   return keys;
 }
 
-result<bool> is_source_indexed(const row_reader& reader, const source_state& source) {
-  const auto row
-    = TUTTI_TRY(reader.get(source_facet_key(source_facet::owner, source.definition.owner, source)));
-  return row.has_value();
-}
-
 status update_source_index(const std::string& signal, const source_state* next,
                            const surroundings& ctx, outcome& out) {
   const auto stored = TUTTI_TRY(read_source_state(*ctx.rows, signal));
@@ -66,22 +60,15 @@ status update_source_index(const std::string& signal, const source_state* next,
   if (keys == stale)
     return unit{};
   // A new leader may learn of the protocol later than the node that has indexed the source.
-  const auto is_indexed = TUTTI_TRY(stored ? is_source_indexed(*ctx.rows, *stored) : false);
-  if (!is_indexed && !all_speak(protocol_6, ctx))
+  const auto index_row = TUTTI_TRY(stored ? ctx.rows->get(*stale.begin())
+                                          : std::optional<std::string>{});
+  if (!index_row && !all_speak(protocol_6, ctx))
     return unit{};
   for (const auto& key : keys)
-    if (stale.erase(key) == 0 || !is_indexed)
+    if (stale.erase(key) == 0 || !index_row)
       out.rows.push_back({key, std::string{}});
   for (const auto& key : stale)
     out.rows.push_back({key, std::nullopt});
-  return unit{};
-}
-
-status index_stored_source(const std::string& signal, const row_reader& reader, outcome& out) {
-  const auto stored = TUTTI_TRY(read_source_state(reader, signal));
-  if (stored)
-    for (const auto& key : source_index_keys(*stored))
-      out.rows.push_back({key, std::string{}});
   return unit{};
 }
 

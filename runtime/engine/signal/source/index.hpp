@@ -30,13 +30,8 @@ std::string source_facet_prefix(source_facet kind);
 
 std::set<std::string> source_index_keys(const source_state& source);
 
-result<bool> is_source_indexed(const row_reader& reader, const source_state& source);
-
 /// Replaces the index rows of the stored source with those of `next`, which is null for a deletion.
 status update_source_index(const std::string& signal, const source_state* next,
                            const surroundings& ctx, outcome& out);
-
-/// For a source of an older release.
-status index_stored_source(const std::string& signal, const row_reader& reader, outcome& out);
 
 } // namespace tutti::engine

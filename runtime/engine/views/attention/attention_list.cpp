@@ -100,8 +100,7 @@ json_result attention_list::finish() {
                    {"totals", std::move(totals)},
                    {"elements", std::move(elements)}};
   if (is_page_)
-    out["page_info"] = page_of({}, end_.empty() ? "" : encode_key_cursor({end_, ""}), !end_.empty())
-                         .at("page_info");
+    out["page_info"] = page_info(end_.empty() ? "" : encode_key_cursor({end_, ""}), !end_.empty());
   return read.finish(std::move(out));
 }
 

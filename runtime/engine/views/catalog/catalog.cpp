@@ -2,10 +2,8 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/engine/rows/tables.hpp"
-#include "runtime/engine/signal/declarations.hpp"
-#include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/views/catalog/entries.hpp"
-#include "runtime/engine/views/lists/name_pages.hpp"
+#include "runtime/engine/views/catalog/name_search.hpp"
 #include "runtime/model/environments/names.hpp"
 
 namespace tutti::engine::views::survey {
@@ -13,12 +11,6 @@ namespace tutti::engine::views::survey {
 namespace {
 
 constexpr std::size_t catalog_page_reads_max = 10'000;
-
-/// The prefix of all keys that differ from this one in their last string, which is empty.
-std::string without_empty_name(std::string key) {
-  key.pop_back();
-  return key;
-}
 
 /// Includes the names of the datasets that the caller's workflows use.
 prefix_set reached_datasets(reader& read) {
@@ -56,21 +48,17 @@ json::array catalog_elements(catalog_entries& entries, const std::string& name,
 json_result data_catalog(const shard_reader& from, const catalog_query& query) {
   reader read{from};
   catalog_entries entries{read, query.now};
-  merged_scan scan{read};
-  const auto after = after_name(query.cursor);
-  if (query.lists_datasets)
-    scan.add_names(rows::facet_start(facet::dataset), reached_datasets(read), after);
-  else
-    for (const auto& key :
-         {rows::facet_prefix(facet::signal), rows::signal({}), rows::signal_declaration({})})
-      scan.add_names(without_empty_name(key), from.reached_signals(), after);
+  name_search search{
+    {name_kind::signal, name_kind::declaration}, from.reached_signals(), query.part, query.cursor};
+  if (query.lists_datasets) {
+    search.kinds = {name_kind::dataset};
+    search.scope = reached_datasets(read);
+  }
   json::array elements;
-  const auto end = page_by_name(read, scan, [&](const merged_scan::item& row) {
-    if (lower(row.id()).find(lower(query.part)) == std::string::npos)
-      return page_step::skipped;
+  const auto end = search_names(read, search, [&](const std::string& name) {
     if (elements.size() >= query.first || entries.reads() > catalog_page_reads_max)
       return page_step::full;
-    const auto found = catalog_elements(entries, row.id(), query);
+    const auto found = catalog_elements(entries, name, query);
     elements.insert(elements.end(), found.begin(), found.end());
     return found.empty() ? page_step::skipped : page_step::listed;
   });

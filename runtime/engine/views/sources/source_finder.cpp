@@ -8,11 +8,11 @@ namespace tutti::engine::views {
 
 result<source_finder::key_set> source_finder::computed_keys(shard_no shard) const {
   const auto& stored = from_.rows(shard);
-  const auto census = TUTTI_TRY(load_census({}, stored));
+  const auto is_indexed = TUTTI_TRY(has_signal_index(stored));
   // A shard without sources then needs no further reads.
   key_set keys{std::in_place};
   TUTTI_TRY(scan_sources(stored, "", [&](const source_state& source) {
-    if (census.state.has_use_index)
+    if (is_indexed)
       keys.reset();
     else
       keys->merge(source_index_keys(source));

@@ -1,10 +1,9 @@
 #include "runtime/engine/views/survey/signals.hpp"
 
-#include "runtime/base/text.hpp"
 #include "runtime/engine/signal/retention.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/trigger/keyed_join.hpp"
-#include "runtime/engine/views/lists/name_pages.hpp"
+#include "runtime/engine/views/catalog/name_search.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/signals/table_names.hpp"
 
@@ -167,15 +166,12 @@ void add_started_runs(json::array& events, reader& read, const std::string& name
 
 json_result signal_names(const shard_reader& from, const query& asked) {
   reader read{from};
-  merged_scan scan{read};
-  for (const auto& prefix : {std::string{"g"}, rows::facet_start(facet::signal)})
-    scan.add_names(prefix, from.reached_signals(), after_name(asked.cursor));
+  const name_search search{
+    {name_kind::signal}, from.reached_signals(), asked.filter.part, asked.cursor};
   json::array elements;
   page_budget budget;
-  const auto end = page_by_name(read, scan, [&](const merged_scan::item& row) {
-    const auto name = row.id();
-    if (lower(name).find(lower(asked.filter.part)) == std::string::npos || !from.shows_signal(name)
-        || (asked.filter.part.empty() && is_unnamed_table(read, name)))
+  const auto end = search_names(read, search, [&](const std::string& name) {
+    if (!from.shows_signal(name) || (asked.filter.part.empty() && is_unnamed_table(read, name)))
       return page_step::skipped;
     if (elements.size() == asked.first || budget.full())
       return page_step::full;
