@@ -24,11 +24,21 @@ std::string failed_success_hooks(const invocation& call) {
   if (!call.given.words.empty())
     target += "&workflow=" + client::percent_encode(call.given.words.front());
   const auto answer = call.link().get(with_filters(call, target));
+  if (!answer)
+    return {};
   std::string out;
-  if (answer)
-    for (const auto& x : elements_of(*answer, "elements"))
-      if (text_of(x, "kind") == "hook_failed" && text_of(x, "status") == "SUCCEEDED")
-        out += one_line(with_failed_hooks(run_label(x) + " succeeded", x)) + "\n";
+  const auto* totals = answer->is_object() ? answer->get_object().if_contains("totals") : nullptr;
+  auto unlisted = totals ? number_of(*totals, "hook_failed") : 0;
+  for (const auto& x : elements_of(*answer, "elements")) {
+    if (text_of(x, "kind") != "hook_failed")
+      continue;
+    --unlisted;
+    if (text_of(x, "status") == "SUCCEEDED")
+      out += one_line(with_failed_hooks(run_label(x) + " succeeded", x)) + "\n";
+  }
+  if (unlisted > 0)
+    out += "Hooks have failed in " + counted(unlisted, "more workflow")
+           + "; see 'tutti attention --all'.\n";
   return out;
 }
 
