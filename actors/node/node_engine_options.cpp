@@ -17,10 +17,14 @@
 namespace tutti::actors {
 
 void node::apply_settings() {
-  const auto before = engine_options_->retention;
+  const auto retentions = [this] {
+    return std::tuple{engine_options_->retention, engine_options_->signal_retention_ms,
+                      engine_options_->partition_retention_ms};
+  };
+  const auto before = retentions();
   engine_options_.replace(make_engine_options());
   // A coordinator that does not lead drops this, and checks its census when it starts to lead.
-  for (engine::shard_no shard = 0; engine_options_->retention != before && shard < shards_; ++shard)
+  for (engine::shard_no shard = 0; retentions() != before && shard < shards_; ++shard)
     caf::anon_send(map_->keeper(shard),
                    wire::request{.to = engine::census_entity(shard),
                                  .what = engine::make_message(engine::resume_entity{})});

@@ -70,6 +70,32 @@ TEST_CASE("a shorter retention holds from the next announcement on") {
   CHECK(w.rows_of('T') == 0);
 }
 
+TEST_CASE("a shorter retention reaches idle signals and triggers") {
+  constexpr auto signals = 80;
+  for (const std::int64_t days : {0, 400}) {
+    world w;
+    const auto set_retention = [&](std::int64_t kept_days) {
+      w.options().signal_retention_ms = kept_days * day * 1000;
+      for (shard_no shard = 0; shard < w.options().shards; ++shard)
+        w.post(census_entity(shard), make_message(resume_entity{}));
+      w.pass(60);
+    };
+    w.options().signals_kept = 1;
+    set_retention(days);
+    w.push(one_noop(), {.triggers = R"([{"definitions": {"s0": {}, "other": {}}}])"});
+    for (auto i = 0; i < 2 * signals; ++i)
+      w.announce("s" + std::to_string(i / 2), numbered(i));
+    w.pass(290 * day);
+    set_retention(300);
+    CHECK(w.rows_of('n') == 2 * signals);
+    CHECK(w.rows_of('c') == 2);
+    w.pass(16 * day);
+    CHECK(w.rows_of('n') == signals);
+    CHECK(w.rows_of('c') == 1);
+    CHECK(w.rows_of('T') == 0);
+  }
+}
+
 TEST_CASE("no event expires while the node is unsure of the cluster's retention") {
   world w;
   w.options().signals_kept = 1;

@@ -63,7 +63,11 @@ void shard_keeper::recover() {
   const auto is_indexed = !protocol || protocol() >= engine::protocol_6
                             ? engine::has_use_index(disk)
                             : result<bool>{true};
-  if (!is_indexed || !*is_indexed
+  const auto lacks_retention
+    = (!protocol || protocol() >= engine::protocol_6)
+      && engine::census_lacks_retention(disk, deps_.entity.options->signal_retention_ms,
+                                        deps_.entity.options->partition_retention_ms);
+  if (!is_indexed || !*is_indexed || lacks_retention
       || engine::census_is_outdated(disk, deps_.entity.options->retention))
     deliver({engine::census_entity(deps_.shard), engine::make_message(engine::resume_entity{})},
             origin::request, 0, {});

@@ -53,6 +53,8 @@ status census_processor::on(const resume_entity&) {
 }
 
 status census_processor::on(const timer_fired& x) {
+  if (x.kind == timer_kind::deletion)
+    return x.due == mem_.state.signal_due ? walk_signals() : status{unit{}};
   return x.due == mem_.state.due ? walk() : status{unit{}};
 }
 
@@ -74,6 +76,11 @@ status census_processor::on(const advance_sink& report) {
 
 status census_processor::walk_if_outdated() {
   auto& state = mem_.state;
+  if (all_speak(protocol_6, ctx_)) {
+    const auto kept_ms = ctx_.options->partition_retention_ms;
+    if (std::exchange(state.partition_retention_ms, kept_ms) != kept_ms)
+      state.policy.reset();
+  }
   if (state.use_walks == 0 && all_speak(protocol_6, ctx_))
     state.use_walks = 1;
   else if (state.policy == ctx_.options->retention && state.has_records)
@@ -94,6 +101,8 @@ status census_processor::walk() {
     const auto one = model::decode<workflow_state>(value);
     if (one && one->latest_version != 0
         && (!retention_is_current(*one, ctx_.options->retention)
+            || (one->keys.since != 0
+                && one->keys.retention_ms != ctx_.options->partition_retention_ms)
             || (state.has_records && one->keys.since == 0)))
       send(workflow_entity(one->workflow_id), resume_entity{});
     if (one && one->latest_version != 0 && state.use_walks != 0)
@@ -160,6 +169,8 @@ void census_processor::request_uses(entity_id owner) {
 }
 
 status census_processor::finish() {
+  if (all_speak(protocol_6, ctx_))
+    TUTTI_TRY(follow_signal_retention());
   invariant(mem_.state.policy.has_value(), "a census begins with a walk");
   write_row(std::string{census_key}, mem_.state);
   return unit{};

@@ -24,6 +24,8 @@ public:
 private:
   status walk_if_outdated();
   status walk();
+  status follow_signal_retention();
+  status walk_signals();
   void check_uses(const std::string& workflow_id);
   status check_signal_index(slice_budget& budget);
   void request_uses(entity_id owner);

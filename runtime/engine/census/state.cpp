@@ -32,6 +32,23 @@ bool census_is_outdated(const row_reader& reader, const retention_policy& policy
   return !is_empty || !*is_empty;
 }
 
+bool census_lacks_retention(const row_reader& reader, time_ms signal_retention_ms,
+                            time_ms partition_retention_ms) {
+  const auto row = read_row<census_state>(reader, census_key);
+  if (!row || *row)
+    return !row || (*row)->signal_retention_ms != signal_retention_ms
+           || (*row)->partition_retention_ms != partition_retention_ms;
+  auto has_signals = false;
+  const auto note = [&](std::string_view, std::string_view) {
+    has_signals = true;
+    return false;
+  };
+  for (const auto& [from, to] : {rows::table('g'), rows::table('t')})
+    if (!reader.scan(from, to, note))
+      return true;
+  return has_signals;
+}
+
 result<bool> has_use_index(const row_reader& reader) {
   const auto row = TUTTI_TRY(read_row<census_state>(reader, census_key));
   return row ? result<bool>{row->has_use_index} : is_without_workflows(reader);

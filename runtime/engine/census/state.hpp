@@ -31,6 +31,11 @@ struct census_state {
   /// With that index: the runs that ended since then have their `project_term`.
   time_ms project_runs_since = 0;
   std::string next_index_key{}; ///< where that walk continues after the workflows
+  // Protocol 6: the options that the latest walks apply.
+  time_ms partition_retention_ms = 0;
+  time_ms signal_retention_ms = 0;
+  std::string signal_cursor{}; ///< where the walk over signals and triggers continues
+  time_ms signal_due = 0;      ///< when it continues; 0: it has finished
 
   bool operator==(const census_state&) const = default;
 
@@ -43,6 +48,10 @@ struct census_state {
                       field(5, "due", &Self::due),
                       field(135, "removed_end_time", &Self::removed_end_time),
                       field(650, "has_records", &Self::has_records),
+                      field(1140, "partition_retention_ms", &Self::partition_retention_ms),
+                      field(1141, "signal_retention_ms", &Self::signal_retention_ms),
+                      field(1142, "signal_cursor", &Self::signal_cursor),
+                      field(1143, "signal_due", &Self::signal_due),
                       field(900, "use_walks", &Self::use_walks),
                       field(901, "walk_lacks_uses", &Self::walk_lacks_uses),
                       field(902, "has_use_index", &Self::has_use_index),
@@ -59,6 +68,10 @@ result<census_memory> load_census(const entity_id& id, const row_reader& reader)
 
 /// Whether a new leader has to resume the census. True also if the rows cannot be read.
 bool census_is_outdated(const row_reader& reader, const retention_policy& policy);
+
+/// The same for the retention of signals and partitions, from protocol 6 on.
+bool census_lacks_retention(const row_reader& reader, time_ms signal_retention_ms,
+                            time_ms partition_retention_ms);
 
 /// Whether all workflows of the shard are in the index of uses.
 result<bool> has_use_index(const row_reader& reader);

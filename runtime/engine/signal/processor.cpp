@@ -181,6 +181,8 @@ public:
     return unit{};
   }
 
+  status on(const resume_entity&) { return replan_forgetting(mem_, ctx_, out_); }
+
   status on(const timer_fired& x) {
     TUTTI_TRY(forget_instances(mem_, x, ctx_, out_));
     if (mem_.state == signal_state{})

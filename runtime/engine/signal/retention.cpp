@@ -140,6 +140,18 @@ status plan_forgetting(signal_memory& mem, const surroundings& around, outcome& 
   return unit{};
 }
 
+status replan_forgetting(signal_memory& mem, const surroundings& ctx, outcome& out) {
+  if (mem.state.forget_due <= ctx.now)
+    return unit{};
+  const auto before = std::exchange(mem.state.forget_due, 0);
+  TUTTI_TRY(plan_forgetting(mem, ctx, out));
+  if (mem.state.forget_due == before)
+    out.timers.pop_back();
+  else
+    out.timers.push_back({false, timer_kind::deletion, before, 0});
+  return unit{};
+}
+
 status forget_instances(signal_memory& mem, const timer_fired& timer, const surroundings& around,
                         outcome& out) {
   auto& state = mem.state;

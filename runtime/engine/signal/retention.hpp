@@ -18,6 +18,9 @@ std::string table_marker_key(std::string_view name);
 /// Arms the timer if there is none and something will have to go. For the end of each decision.
 status plan_forgetting(signal_memory& memory, const surroundings& around, outcome& out);
 
+/// Moves the timer after a change of the retention.
+status replan_forgetting(signal_memory& memory, const surroundings& ctx, outcome& out);
+
 /// The timer has fired: forgets the instances that are too old, as many as one batch should have.
 status forget_instances(signal_memory& memory, const timer_fired& timer, const surroundings& around,
                         outcome& out);

@@ -60,11 +60,17 @@ status trigger_processor::report_waiting(trigger_state& trigger) {
 status trigger_processor::on_expiry(time_ms due) {
   for (auto& [uuid, trigger] : mem_.triggers)
     if (trigger.forget_due == due)
-      return expire(trigger, nullptr);
+      return expire(trigger, nullptr, due);
   return unit{};
 }
 
-status trigger_processor::expire(trigger_state& trigger, const signal_came* fresh) {
+status trigger_processor::on(const resume_entity&) {
+  for (auto& [uuid, trigger] : mem_.triggers)
+    TUTTI_TRY(expire(trigger, nullptr));
+  return unit{};
+}
+
+status trigger_processor::expire(trigger_state& trigger, const signal_came* fresh, time_ms fired) {
   const auto before = trigger.signals;
   auto found = TUTTI_TRY(expire_candidates(workflow_id(), trigger, fresh, ctx_));
   unused_events expired{*ctx_.rows, workflow_id(), trigger};
@@ -72,8 +78,8 @@ status trigger_processor::expire(trigger_state& trigger, const signal_came* fres
     TUTTI_TRY(expired.add(before[i], trigger.signals[i].used + 1));
   report_unused(trigger, expired, "the other signals did not arrive within signal-retention");
   // The row of a timer that has fired is erased, so the next one needs another time.
-  if (!fresh && found.next_due != 0)
-    found.next_due = std::max(found.next_due, trigger.forget_due + 1);
+  if (found.next_due != 0)
+    found.next_due = std::max(found.next_due, fired + 1);
   if (set_expiry(trigger, found.next_due) || found.any)
     write(trigger);
   return found.any ? tidy(trigger.uuid) : status{unit{}};

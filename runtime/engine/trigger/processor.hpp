@@ -30,6 +30,8 @@ public:
   void on(const hold_start& x);
   status on(const tidy_trigger& x);
   status on(const timer_fired& x);
+  /// The retention has become shorter.
+  status on(const resume_entity& request);
 
 private:
   const std::string& workflow_id() const { return mem_.id.workflow_id; }
@@ -99,7 +101,7 @@ private:
   // -- what is left over (dropped_events.cpp) -----------------------------------------------------
 
   status on_expiry(time_ms due);
-  status expire(trigger_state& trigger, const signal_came* fresh);
+  status expire(trigger_state& trigger, const signal_came* fresh, time_ms fired = 0);
   /// Moves the timer of a trigger; false if it stays. A timer is known by its time, so each trigger
   /// takes one that no other has.
   bool set_expiry(trigger_state& trigger, time_ms due);

@@ -469,7 +469,7 @@ TEST_CASE("a resumed backfill leaves out the dates that other runs have complete
   CHECK(w.planned(1, 3) == "done done done");
 }
 
-TEST_CASE("a lower retention applies to the records that exist") {
+TEST_CASE("a lower retention applies to the records of an idle workflow") {
   for (const std::int64_t days : {0, 800}) {
     keyed_world w;
     w.options().partition_retention_ms = days * keyed_day_s * 1000;
@@ -477,8 +477,11 @@ TEST_CASE("a lower retention applies to the records that exist") {
     w.finish_jobs();
     for (auto day = 1; day <= 25; ++day)
       w.start_day(day);
+    w.pass(5 * keyed_day_s);
     w.options().partition_retention_ms = 10 * keyed_day_s * 1000;
-    w.pass(9 * keyed_day_s);
+    for (shard_no shard = 0; shard < w.options().shards; ++shard)
+      w.post(census_entity(shard), make_message(resume_entity{}));
+    w.pass(4 * keyed_day_s);
     CHECK(w.planned(25, 25) == "done");
     w.pass(2 * keyed_day_s);
     CHECK(w.key_rows() == 0);
