@@ -191,7 +191,9 @@ def test_a_member_that_missed_a_change_waits_for_the_cluster(start_cluster):
     cluster[0].tutti("cluster", "set", "run-retention=0s", "dead-after=1h")
     cluster[1].stop()
     shown = cluster[0].tutti("cluster", "set", "request-body-max=64KB", "-o", "text").stdout
-    assert "on nodes 1, 2, the new value of request-body-max takes effect after a restart" in shown
+    assert "the new value of request-body-max takes effect after a restart" in shown
+    eventually(lambda: problems(cluster[0]) == ["on node 1, the new value of request-body-max takes effect after a restart"])
+    assert "on node 1, the new value" in cluster[0].tutti("doctor", code=None).stdout
     cluster[0].stop()
     cluster[1].options += ("--steps-max", 5)
     late = cluster.restart(1)

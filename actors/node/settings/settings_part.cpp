@@ -127,6 +127,11 @@ result<std::string> settings_part::for_new_member() const {
 std::vector<config::settings_problem> settings_part::problems() const {
   auto known = state();
   config::report_of(known, id_).key_ids = own_key_ids();
+  // The report of an unreachable member is stale, and its absence is a problem of its own.
+  if (auto* cluster = node_.cluster())
+    for (const auto& peer : cluster->links().peers())
+      if (!peer.up)
+        config::report_of(known, peer.node).has_reported = false;
   const auto key_ids = node_.credentials()->secrets().key_ids_in_use();
   return config::find_problems(known, key_ids ? *key_ids : std::vector<std::string>{});
 }
