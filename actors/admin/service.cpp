@@ -401,6 +401,10 @@ private:
 
   boost::json::array platform_problems() const override { return problems_->current(); }
 
+  bool has_log_expired(engine::time_ms time) const override {
+    return time + node_->settings().current().step_log_retention_ms < wall_ms();
+  }
+
   bool ending() const override { return draining_; }
 
   std::optional<error> not_ready() const override {

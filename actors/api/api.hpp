@@ -98,6 +98,10 @@ public:
   virtual bool ending() const = 0;
   virtual result<log_text> read_log(const std::string& step_uuid, bool stderr_stream,
                                     std::int64_t offset, std::int64_t limit) const = 0;
+
+  /// Whether a log that a member archived at that time has outlived `step-log-retention`.
+  virtual bool has_log_expired(engine::time_ms /*time*/) const { return false; }
+
   /// A sentence on who has the process slots of this node.
   virtual std::string describe_slots() const = 0;
 

@@ -68,6 +68,7 @@ input_locator input_locator_of(const node& member) {
 file_part::file_part(const config::node_options& options, std::size_t thread_count,
                      const connections& with)
   : thread_count_(thread_count),
+    deferred_(with.logs.deferred),
     parked_(
       std::make_shared<files::parked_uploads>(std::bind_front(&file_part::call_for_upload, this))) {
   std::error_code failure;
@@ -145,6 +146,8 @@ void file_part::stop() {
   }
   timer_.reset();
   parked_->stop();
+  if (deferred_)
+    deferred_->stop();
   if (pool_)
     pool_->stop();
   if (upload_pool_)

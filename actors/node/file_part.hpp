@@ -36,6 +36,9 @@ public:
 
   const std::shared_ptr<files::staging_runner>& runner() const { return runner_; }
 
+  /// Null on an executor.
+  const std::shared_ptr<files::deferred_logs>& deferred_logs() const { return deferred_; }
+
   /// Waits for the calls that have started. @pre the runner is stopped
   void stop();
 
@@ -52,6 +55,7 @@ private:
   void call_on(std::optional<call_pool>& pool, std::function<void()> call);
 
   std::size_t thread_count_;
+  std::shared_ptr<files::deferred_logs> deferred_;
   std::shared_ptr<files::parked_uploads> parked_;
   std::shared_ptr<files::staging_runner> runner_;
   std::mutex mutex_;

@@ -272,6 +272,7 @@ status node::spawn() {
   watch_clock();
   settings_->start([this] { apply_settings(); });
   blobs_->start();
+  file_part_->deferred_logs()->start();
   // The first look makes the ballast, or logs that the disk is full.
   resources_->disk_shortage();
   return unit{};

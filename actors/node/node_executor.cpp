@@ -33,10 +33,29 @@ namespace tutti::actors {
 
 namespace {
 
-/// The store keeps a log for as long as its run, which would defeat a shortened retention.
-bool stores_member_logs(const config::node_options& options) {
-  static const auto default_ms = config::node_options{}.step_log_retention_ms;
-  return !options.blob_store.empty() && options.step_log_retention_ms >= default_ms;
+/// A member of an earlier release would not let them expire.
+bool stores_member_logs(const node& member) {
+  return !member.settings().current().blob_store.empty()
+         && (member.cluster() == nullptr || member.cluster()->protocol() >= engine::protocol_6);
+}
+
+files::log_policy log_policy_of(node& member) {
+  const auto& settings = member.settings();
+  const auto is_failing = [&member] { return member.blob_store().is_unusable(); };
+  const auto has_expired = [&settings](std::int64_t time) {
+    return settings.retention_delay_ms() == 0
+           && time + settings.current().step_log_retention_ms < wall_ms();
+  };
+  return {.deferred = std::make_shared<files::deferred_logs>(files::deferred_logs::dependencies{
+            .directory = std::filesystem::path{settings.current().data} / "deferred-logs",
+            .blobs = member.blobs(),
+            // Below twice the reserve, the node deletes other logs.
+            .reserve_bytes = 3 * settings.current().reserve_disk_bytes,
+            .now = wall_ms,
+            .is_ready = [&member, is_failing] { return member.serving() && !is_failing(); },
+            .has_expired = has_expired}),
+          .is_store_failing = is_failing,
+          .may_use_store = [&member] { return stores_member_logs(member); }};
 }
 
 } // namespace
@@ -50,9 +69,6 @@ void node::start_executor() {
   };
   sandboxes.call_aside = std::bind_front(&credential_part::call_aside, credentials_);
   check_jobs_ = std::make_shared<check_jobs>();
-  files::log_policy logs{.is_store_failing = [this] { return blobs_->is_unusable(); }};
-  logs.destination = files::log_destination::node_and_store;
-  logs.may_use_store = [settings = settings_] { return stores_member_logs(settings->current()); };
   file_part_ = std::make_shared<file_part>(
     options_, static_cast<std::size_t>(std::clamp<std::int64_t>(options_.process_slots, 4, 32)),
     file_part::connections{runner_, blobs(), input_locator_of(*this), sandboxes.plan,
@@ -60,7 +76,7 @@ void node::start_executor() {
                              if (!check_jobs_->take_update(update))
                                caf::anon_send(executor_, wire::job_news{std::move(update)});
                            },
-                           std::move(logs)});
+                           log_policy_of(*this)});
   check_jobs_->open(file_part_->runner(), sandboxes.plan,
                     {.open_file_soft_max = options_.job_open_files});
   work.credentials = std::make_shared<credential_runner>(
@@ -133,10 +149,12 @@ void node::start_pods(const executor_deps& work) {
   deps.client = std::make_shared<remote::http_client>(limits);
   deps.log_reads_max = limits.streams_max - 1;
   deps.tell = tell;
-  if (stores_member_logs(options_))
+  if (!options_.blob_store.empty())
     deps.log_store = {.directory = file_part_->runner()->staging_dir(),
                       .max_bytes = options_.step_log_max_bytes,
                       .blobs = blobs(),
+                      .deferred = file_part_->deferred_logs(),
+                      .is_enabled = [this] { return stores_member_logs(*this); },
                       .is_failing = [this] { return blobs_->is_unusable(); },
                       .call_aside = std::bind_front(&file_part::call_for_upload, file_part_)};
   deps.credentials = credentials_;

@@ -26,7 +26,7 @@ lines process_lines() {
     {scope::minimum,
      duration("step-log-retention", &self::step_log_retention_ms, {day, 3650 * day},
               "Retention period of the logs and results of finished attempts on a member, in whole "
-              "days. From 30d on, blob-store also keeps the logs, for as long as their runs.")},
+              "days. It also applies to the copies of these logs in blob-store.")},
     {scope::node, duration("orphan-grace", &self::orphan_grace_ms, {0, hour},
                            "Time that a step process keeps running while tuttid is down. After "
                            "that, its supervisor terminates it. In a cluster and on executors, "

@@ -4,10 +4,12 @@ import contextlib
 import dataclasses
 import json
 import shutil
+import time
 
 import pytest
 from backup_harness import back_up, restore
 from blob_harness import delete_workflow
+from clock_harness import Clock
 from endings import ENDINGS, check_ending, process_job
 from executor_harness import executor_port
 from files_harness import Run
@@ -60,9 +62,40 @@ def test_the_logs_of_a_member_are_as_durable_as_the_blob_store(start_node, tmp_p
     assert len(list(store.glob(f"{run.name}/*/*"))) == 1
     delete_workflow(run.node, run.name)
     eventually(lambda: not list(store.glob(f"{run.name}/*/*")))
+
+
+def test_a_member_uploads_its_logs_after_an_outage_of_the_store(start_node, tmp_path):
+    (store := tmp_path / "store").mkdir()
+    node = start_node("--shards", 1, "--blob-store", store)
+    Run(node, job("seq 5000")).succeeded()
     store.rename(tmp_path / "unmounted")
-    unstored = Run(run.node, job("seq 5000")).succeeded()
-    assert (unstored.log(), "did not take the log" in unstored.timeline()) == (LONG_LOG, True)
+    run, deleted = (Run(node, job("seq 5000")).succeeded() for _ in range(2))
+    assert run.log() == LONG_LOG
+    delete_workflow(node, deleted.name)
+    eventually(lambda: not list(node.data.glob("runs/[!.]*")))
+    node.stop()
+    shutil.rmtree(node.data / "ended")
+    shutil.rmtree(store, ignore_errors=True)
+    run.node = start_node(*node.options, folder=node.folder)
+    assert run.log() == LONG_LOG[-2048:]
+    shutil.copytree(tmp_path / "unmounted", store, dirs_exist_ok=True)
+    eventually(lambda: not list(node.data.glob("deferred-logs/*")))
+    assert (run.log(), list(store.glob(f"{deleted.name}/*/*"))) == (LONG_LOG, [])
+
+
+def test_the_stored_logs_of_a_member_follow_a_short_retention(start_node, tmp_path, request):
+    (store := tmp_path / "store").mkdir()
+    options = ("--shards", 1, "--blob-store", store, "--step-log-retention", "2d")
+    request.addfinalizer((past := Node(tmp_path, *options, prefix=Clock(tmp_path).prefix(time.time() - 4 * 86_400))).stop)
+    old = Run(past, job("seq 5000"), job("echo short", "b")).succeeded()
+    past.stop()
+    assert list(store.glob(f"{old.name}/*/*"))
+    shutil.rmtree(past.data / "ended")
+    node = start_node(*options, folder=tmp_path)
+    recent = Run(node, job("seq 5000")).succeeded()
+    eventually(lambda: not list(store.glob(f"{old.name}/*/*")))
+    assert list(store.glob(f"{recent.name}/*/*"))
+    eventually(lambda: "short" not in node.tutti("logs", old.name, 1, "b", code=None).stdout)
 
 
 def test_a_node_without_a_shared_store_keeps_one_copy_of_a_log(node):

@@ -213,6 +213,27 @@ TEST_CASE("recording a value costs the same however many there are") {
   CHECK(totals_of(w, scope) == blob_totals{});
 }
 
+TEST_CASE("the logs of members expire by age, before their instance") {
+  world w;
+  w.push("jobs: [job: {id: a, type: noop}]");
+  w.start();
+  const model::blob_scope scope{"wf", 1};
+  const auto ledger = blob_owner(scope, w.options().shards);
+  const auto expired = [&] { return read_member_logs(w.reader().of(ledger), w.now, 10).value(); };
+  REQUIRE(w.ask(ledger, record_blob_object{scope, digest_of(1), 1}));
+  REQUIRE(w.ask(ledger, record_blob_object{scope, digest_of(2), 10, {}, true}));
+  w.pass(1);
+  REQUIRE(w.ask(ledger, record_blob_object{scope, digest_of(3), 100, {}, true}));
+  const auto releases = expired();
+  REQUIRE(releases.size() == 1);
+  for (auto repeat = 0; repeat < 2; ++repeat)
+    REQUIRE(w.ask(ledger, releases.front()));
+  CHECK(expired().empty());
+  CHECK(totals_of(w, scope) == blob_totals{2, 0, 101, 1});
+  const auto usage = w.reader().of(ledger).get(blob_summary_key(scope)).value();
+  CHECK(model::decode<blob_usage>(usage.value())->member_log_bytes == 100);
+}
+
 TEST_CASE("checksums and objects above 5 GiB wait for the upgrade of all members") {
   for (const auto protocol : {protocol_6 - 1, protocol_6}) {
     world w;

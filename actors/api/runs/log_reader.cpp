@@ -11,12 +11,27 @@ namespace tutti::http {
 
 namespace {
 
-result<log_text> read_job_log(const api_deps& deps, const engine::views::attempt_brief& attempt,
-                              bool of_stderr, std::int64_t offset, std::int64_t limit) {
-  if (attempt.log_archive && attempt.log_archive->has_member_copy)
+/// Prefers the copy of the member. Until a deferred upload arrives, the end of the log stands in.
+result<log_text> read_archived_log(const api_deps& deps, engine::views::attempt_brief attempt,
+                                   bool of_stderr, std::int64_t offset, std::int64_t limit) {
+  auto& archive = *attempt.log_archive;
+  if (archive.has_member_copy)
     if (auto copy = deps.node->read_log(attempt.step_uuid, of_stderr, offset, limit))
       return copy;
-  if (attempt.executor != 0 || attempt.log_archive)
+  if (auto piece = read_executor_log(deps, attempt, of_stderr, offset, limit);
+      piece || archive.tail_index_position == 0)
+    return piece;
+  archive.blob = {};
+  archive.index_position = archive.tail_index_position;
+  return read_executor_log(deps, std::move(attempt), of_stderr, offset, limit);
+}
+
+result<log_text> read_job_log(const api_deps& deps, const engine::views::attempt_brief& attempt,
+                              bool of_stderr, std::int64_t offset, std::int64_t limit) {
+  if (const auto& archive = attempt.log_archive;
+      archive && (archive->member_time == 0 || !deps.node->has_log_expired(archive->member_time)))
+    return read_archived_log(deps, attempt, of_stderr, offset, limit);
+  if (attempt.executor != 0)
     return read_executor_log(deps, attempt, of_stderr, offset, limit);
   if (!attempt.worker_log_bytes && !attempt.pod_log)
     return deps.node->read_log(attempt.step_uuid, of_stderr, offset, limit);

@@ -94,6 +94,12 @@ status blob_catalog::record_object(const model::blob_scope& scope, const std::st
   return done ? status{unit{}} : done.error();
 }
 
+status blob_catalog::release_log(const engine::release_blob& release) const {
+  TUTTI_TRY(
+    ask(engine::blob_owner(release.blob.scope(), deps_.shards), engine::make_message(release)));
+  return unit{};
+}
+
 status blob_catalog::confirm_deletion(engine::shard_no shard,
                                       engine::blob_objects_deleted deleted) const {
   const auto done = ask(engine::blob_ledger_entity(shard),

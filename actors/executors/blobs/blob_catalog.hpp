@@ -48,6 +48,8 @@ public:
   status record_object(const model::blob_scope& scope, const std::string& sha256, std::int64_t size,
                        const std::string& checksum = {}, bool is_member_log = false) const;
 
+  status release_log(const engine::release_blob& release) const;
+
   status confirm_deletion(engine::shard_no shard, engine::blob_objects_deleted deleted) const;
 
   /// Waits for reads in progress. Afterwards all calls fail without using the dependencies.

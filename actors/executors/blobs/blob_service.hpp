@@ -84,6 +84,8 @@ public:
   /// Deletes the objects of released instances and blobs, and confirms that to their shard.
   status delete_released(engine::shard_no shard, const engine::blob_objects_deleted& released);
 
+  status release_log(const engine::release_blob& release) { return catalog_.release_log(release); }
+
   staging_area& staging() { return *staging_; }
 
   blob_counters& counters() { return counters_; }

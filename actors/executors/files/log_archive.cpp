@@ -36,10 +36,12 @@ struct archive_entry {
 /// Stored: append members only.
 struct archive_index {
   std::vector<archive_entry> entries{};
+  std::string uuid{}; ///< of the job, so that equal logs are separate blobs and expire separately
 
   template <class Self = archive_index>
   static constexpr auto fields() {
-    return field_list(model::field(1, "entries", &Self::entries));
+    return field_list(model::field(1, "entries", &Self::entries),
+                      model::field(1140, "uuid", &Self::uuid));
   }
 };
 
@@ -49,9 +51,10 @@ std::int64_t stream_size(const log_reader& read, bool of_stderr) {
 }
 
 /// `tail_bytes` 0 = everything.
-result<std::int64_t> write_streams(const log_reader& read, std::int64_t tail_bytes,
+result<std::int64_t> write_streams(const log_reader& read, const std::string& uuid,
+                                   std::int64_t tail_bytes,
                                    const std::function<status(std::string_view)>& write) {
-  archive_index index;
+  archive_index index{.uuid = uuid};
   std::int64_t position = 0;
   for (const auto of_stderr : {false, true}) {
     const auto size = stream_size(read, of_stderr);
@@ -120,7 +123,7 @@ std::int64_t log_size(const log_reader& read) {
 
 model::log_archive archive_log_tail(const log_reader& read) {
   model::log_archive archive;
-  const auto position = write_streams(read, inline_log_max_bytes, [&](std::string_view bytes) {
+  const auto position = write_streams(read, {}, inline_log_max_bytes, [&](std::string_view bytes) {
     archive.bytes += bytes;
     return status{unit{}};
   });
@@ -130,7 +133,12 @@ model::log_archive archive_log_tail(const log_reader& read) {
   return archive;
 }
 
-result<model::log_archive> store_log_archive(const log_reader& read,
+result<std::int64_t> write_log_archive(const log_reader& read, const std::string& uuid,
+                                       const std::function<status(std::string_view)>& write) {
+  return write_streams(read, uuid, 0, write);
+}
+
+result<model::log_archive> store_log_archive(const log_reader& read, const std::string& uuid,
                                              const std::string& scratch_file,
                                              const model::blob_scope& scope,
                                              const files::file_transfer& transfer) {
@@ -139,7 +147,7 @@ result<model::log_archive> store_log_archive(const log_reader& read,
   const auto write = [&](std::string_view bytes) {
     return blobs::write_fully(file.get(), scratch_file, bytes);
   };
-  const auto position = file ? write_streams(read, 0, write)
+  const auto position = file ? write_log_archive(read, uuid, write)
                              : blobs::file_error("create", scratch_file, errno);
   // This is no outage: waiting would keep the files that fill this disk.
   if (!position)

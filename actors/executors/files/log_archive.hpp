@@ -28,9 +28,13 @@ std::int64_t log_size(const log_reader& read);
 /// The last `inline_log_max_bytes` of each stream, in `log_archive::bytes`.
 model::log_archive archive_log_tail(const log_reader& read);
 
+/// Writes all that is kept of both streams, and returns the position of the index.
+result<std::int64_t> write_log_archive(const log_reader& read, const std::string& uuid,
+                                       const std::function<status(std::string_view)>& write);
+
 /// Stores all that is kept of both streams as a blob. The caller removes `scratch_file` after its
 /// last try, because an upload of the same file continues the earlier one.
-result<model::log_archive> store_log_archive(const log_reader& read,
+result<model::log_archive> store_log_archive(const log_reader& read, const std::string& uuid,
                                              const std::string& scratch_file,
                                              const model::blob_scope& scope,
                                              const files::file_transfer& transfer);

@@ -217,8 +217,11 @@ void staging_runner::on_job_ended(const std::string& uuid, const worker::job_end
   one->has_long_logs = stores_logs(*one)
                        && actors::log_size(actors::logs_of_job(*deps_.runner, uuid))
                             > actors::inline_log_max_bytes;
-  if (!one->has_files && (!one->has_long_logs || deps_.logs.is_store_failing()))
+  if (!one->has_files && !one->has_long_logs)
     return report_end(*one, ended, {});
+  // A store that hangs may occupy all threads for uploads.
+  if (!one->has_files && deps_.logs.is_store_failing())
+    return deps_.call_aside([this, one, ended] { store_results(one, ended, {}, {}); });
   // A quick job has not reported its start, and its step would seem to wait for a slot.
   deps_.on_event(uuid, worker::job_started{.time = how.start_time}, {});
   const auto deadline = clock::now() + storage_timeout_of(succeeded, deps_.storage_timeout_ms);
@@ -256,11 +259,10 @@ void staging_runner::store_results(const job_ptr& one, const worker::job_ended& 
   if (!collected.outage.empty() && park(one, ended, deadline, collected.outage))
     return;
   stored_results stored{.files = std::move(collected.report)};
-  if (one->has_long_logs && collected.outage.empty() && !deps_.logs.is_store_failing()) {
-    auto logs = actors::store_log_archive(actors::logs_of_job(*deps_.runner, one->uuid),
-                                          folder + log_scratch_name, one->plan.scope, transfer);
-    const auto may_wait = deps_.logs.destination == log_destination::store
-                          && !ended.result.terminated;
+  if (one->has_long_logs) {
+    const auto is_failing = !collected.outage.empty() || deps_.logs.is_store_failing();
+    auto logs = store_logs(*one, transfer, is_failing);
+    const auto may_wait = !deps_.logs.deferred && !is_failing && !ended.result.terminated;
     if (logs)
       stored.logs = std::move(*logs);
     else if (may_wait && is_outage(logs.error())
@@ -271,6 +273,18 @@ void staging_runner::store_results(const job_ptr& one, const worker::job_ended& 
     ::unlink((folder + log_scratch_name).c_str());
   }
   report_end(*one, ended, std::move(stored));
+}
+
+result<model::log_archive> staging_runner::store_logs(const job& one, const file_transfer& transfer,
+                                                      bool is_store_failing) const {
+  const auto read = actors::logs_of_job(*deps_.runner, one.uuid);
+  const auto scratch = deps_.runs_dir + "/" + one.uuid + log_scratch_name;
+  auto logs = is_store_failing
+                ? error{ec::unavailable, "the blob store is failing"}
+                : actors::store_log_archive(read, one.uuid, scratch, one.plan.scope, transfer);
+  if (logs || !deps_.logs.deferred)
+    return logs;
+  return deps_.logs.deferred->add(read, one.uuid, one.plan.scope);
 }
 
 bool staging_runner::park(const job_ptr& one, const worker::job_ended& ended,
@@ -286,8 +300,7 @@ bool staging_runner::park(const job_ptr& one, const worker::job_ended& ended,
 
 /// The check of a trigger source has no instance that could own its logs.
 bool staging_runner::stores_logs(const job& one) const {
-  return deps_.logs.destination != log_destination::node && deps_.logs.may_use_store()
-         && !one.plan.scope.holds_bundles();
+  return deps_.logs.may_use_store() && !one.plan.scope.holds_bundles();
 }
 
 void staging_runner::report_end(job& one, const worker::job_ended& ended, stored_results stored) {
@@ -297,8 +310,10 @@ void staging_runner::report_end(job& one, const worker::job_ended& ended, stored
       stored.files.warnings.emplace_back(
         "The blob store did not take the log, so only its end is kept with the run");
   }
-  if (stored.logs && one.has_long_logs)
-    stored.logs->has_member_copy = deps_.logs.destination == log_destination::node_and_store;
+  if (stored.logs && deps_.logs.deferred) {
+    stored.logs->has_member_copy = one.has_long_logs;
+    stored.logs->member_time = deps_.logs.deferred->now();
+  }
   if (one.has_own_bundle)
     deps_.call_aside([this, key = one.plan.bundle_key] { bundles_.update_size(key); });
   if (std::exchange(one.step_cache, nullptr))

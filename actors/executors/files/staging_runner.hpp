@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/executors/files/deferred_logs.hpp"
 #include "actors/executors/files/directory_cache.hpp"
 #include "actors/executors/files/environment_builder.hpp"
 #include "actors/executors/files/file_transfer.hpp"
@@ -17,17 +18,10 @@
 
 namespace tutti::files {
 
-/// Where the logs of finished jobs are kept.
-enum class log_destination : std::uint8_t {
-  node,
-  /// No job waits for the store, because the node keeps a copy.
-  node_and_store,
-  store,
-};
-
 struct log_policy {
-  log_destination destination = log_destination::node;
-  /// If so, logs are not sent to it. Must not block.
+  /// Of a member, where no job waits for the store. Null on an executor, which keeps no copy.
+  std::shared_ptr<deferred_logs> deferred{};
+  /// If so, logs are deferred without a try. Must not block.
   std::function<bool()> is_store_failing = [] { return false; };
   /// If not, logs stay on the node. Must not block.
   std::function<bool()> may_use_store = [] { return true; };
@@ -146,6 +140,8 @@ private:
   void on_job_ended(const std::string& uuid, const worker::job_ended& ended);
   void store_results(const job_ptr& one, const worker::job_ended& ended, clock::time_point deadline,
                      std::chrono::milliseconds transfer_timeout);
+  result<model::log_archive> store_logs(const job& one, const file_transfer& transfer,
+                                        bool is_store_failing) const;
   void report_slow_upload(const std::string& uuid, std::int64_t start_time);
   /// @pre the mutex is held
   void report_obstacle(job& one, std::int64_t start_time, const std::string& obstacle) const;

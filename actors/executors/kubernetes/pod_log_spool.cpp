@@ -12,6 +12,8 @@
 namespace tutti::remote {
 
 std::shared_ptr<pod_log_spool> pod_log_spool::open(const pod_log_store& store) {
+  if (!store.is_enabled())
+    return nullptr;
   ::mkdir(store.directory.c_str(), 0700);
   auto path = store.directory + "/pod-log-XXXXXX";
   if (::mkdtemp(path.data()) == nullptr)
@@ -31,9 +33,10 @@ pod_log_spool::~pod_log_spool() {
   (void)worker::remove_tree(folder_.path());
 }
 
-result<model::log_archive> pod_log_spool::store(const model::blob_scope& scope) const {
-  if (writer_.unwritten() > 0 || store_.is_failing())
-    return error{ec::unavailable, "the disk of the node or the blob store is failing"};
+result<model::log_archive> pod_log_spool::store(const std::string& uuid,
+                                                const model::blob_scope& scope) const {
+  if (writer_.unwritten() > 0)
+    return error{ec::unavailable, "the disk of the node is failing"};
   const auto segments = TUTTI_TRY(worker::attempt_files::open(folder_.path()));
   const auto read = [&](bool of_stderr, std::int64_t offset, std::int64_t limit) {
     return actors::to_log_piece(
@@ -43,8 +46,12 @@ result<model::log_archive> pod_log_spool::store(const model::blob_scope& scope) 
     std::this_thread::sleep_for(backoff);
     return true;
   };
-  return actors::store_log_archive(read, folder_.path() + "/archive", scope,
-                                   {*store_.blobs, pause, files::first_upload_timeout});
+  if (!store_.is_failing())
+    if (auto stored
+        = actors::store_log_archive(read, uuid, folder_.path() + "/archive", scope,
+                                    {*store_.blobs, pause, files::first_upload_timeout}))
+      return stored;
+  return store_.deferred->add(read, uuid, scope);
 }
 
 } // namespace tutti::remote

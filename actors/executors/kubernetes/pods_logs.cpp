@@ -112,23 +112,24 @@ void pods::end_with_log(awaited_pod& x, const pod_seen& now, pod_log& text) {
   end(x, std::move(news));
 }
 
-/// Kubernetes keeps the log too, so the attempt does not wait for a store that fails.
 void pods::end_after_storing(awaited_pod& pod, const pod_seen& now, engine::pod_update update,
                              std::shared_ptr<pod_log_spool> spool) {
   ++log_reads_;
   auto done = as_message<result<model::log_archive>>(
     [this, now, update = std::move(update)](const result<model::log_archive>& logs) mutable {
       --log_reads_;
-      if (logs)
+      if (logs) {
         update.logs = *logs;
-      else
+        update.logs->member_time = update.time;
+      } else {
         log::warning("step-log-truncated", {{"job", now.step_uuid}, {"why", logs.error().message}});
+      }
       if (auto* reader = reader_of(now))
         end(*reader, std::move(update));
       read_next_logs();
     });
-  deps_.log_store->call_aside([spool = std::move(spool), scope = pod.scope,
-                               done = std::move(done)] { done(spool->store(scope)); });
+  deps_.log_store->call_aside([spool = std::move(spool), uuid = now.step_uuid, scope = pod.scope,
+                               done = std::move(done)] { done(spool->store(uuid, scope)); });
 }
 
 } // namespace tutti::remote::pod_actor

@@ -8,6 +8,7 @@
 #include "actors/node/node.hpp"
 #include "actors/node/node_reads.hpp"
 #include "actors/node/proxy_settings.hpp"
+#include "actors/node/settings/settings_part.hpp"
 #include "actors/node/uuid.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
 #include "actors/transport/peer/durable_file.hpp"
@@ -27,6 +28,7 @@ constexpr std::size_t blob_threads = 12;
 constexpr std::chrono::seconds blob_collection_interval{5};
 constexpr std::chrono::milliseconds blob_verification_interval{100};
 constexpr std::size_t blob_deletions_per_batch = 100;
+constexpr std::size_t expired_logs_per_round = 1000;
 
 struct blob_backend {
   std::unique_ptr<blobs::markable_store> objects{};
@@ -220,8 +222,22 @@ engine::blob_totals blob_part::totals() const {
   return sum;
 }
 
+status blob_part::expire_logs(engine::shard_no shard) {
+  const auto& settings = node_.settings();
+  if (!store_ || !leads(shard) || settings.retention_delay_ms() > 0)
+    return unit{};
+  const auto expired
+    = TUTTI_TRY(engine::read_member_logs(shard_rows{node_.rows(), shard},
+                                         wall_ms() - settings.current().step_log_retention_ms,
+                                         expired_logs_per_round));
+  for (const auto& release : expired)
+    TUTTI_TRY(service_->release_log(release));
+  return unit{};
+}
+
 /// A deletion is never taken back, so even a former leader with old rows does no harm.
 status blob_part::collect_shard(engine::shard_no shard) {
+  TUTTI_TRY(expire_logs(shard));
   const shard_rows rows{node_.rows(), shard};
   while (leads(shard)) {
     const auto totals = engine::read_blob_totals(rows);

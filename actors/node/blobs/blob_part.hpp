@@ -65,6 +65,7 @@ private:
   void run_on(std::optional<call_pool>& pool, std::function<void()> task);
   bool leads(engine::shard_no shard) const;
   status collect_shard(engine::shard_no shard);
+  status expire_logs(engine::shard_no shard);
   background_task::time_point step(background_task::time_point now);
   void collect();
 

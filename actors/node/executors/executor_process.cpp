@@ -104,7 +104,7 @@ status executor_process::open_runners() {
                            std::bind_front(&remote_store::locate_inputs, store_),
                            sandboxes.plan,
                            std::bind_front(&executor_process::post_update, this),
-                           {.destination = files::log_destination::store}});
+                           {}});
   launcher_ = std::make_shared<credential_runner>(
     files_->runner(), credentials_, std::move(sandboxes),
     [this](const std::string& uuid, const worker::job_event& event) {

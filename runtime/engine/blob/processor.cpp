@@ -64,6 +64,12 @@ public:
       return unit{};
     // An unfinished upload of rows stays counted, because its chunks stay until the purge.
     TUTTI_TRY(add(std::move(*usage), 0, object.size, is_upgraded && object.is_member_log));
+    if (is_upgraded && object.is_member_log) {
+      const release_blob release{.blob = {object.scope.workflow_id, object.scope.instance_id,
+                                          object.sha256, object.size},
+                                 .log_time = ctx_.now};
+      write_row(member_log_key(release), release);
+    }
     write_row(key, blob_manifest{.size = object.size,
                                  .stored_bytes = object.size,
                                  .is_object = true,
@@ -84,6 +90,11 @@ public:
   }
 
   status on(const release_blob& release) {
+    const auto is_member_log = release.log_time != 0;
+    if (is_member_log) {
+      erase_row(member_log_key(release));
+      out_.answer = workflow_acted{};
+    }
     const auto scope = release.blob.scope();
     auto usage = usage_of(scope);
     const auto manifest = read_row<blob_manifest>(blob_manifest_key(scope, release.blob.sha256));
@@ -97,7 +108,7 @@ public:
       return change_usage(std::move(**usage), -1, -stored.size, 0);
     }
     erase_row(blob_manifest_key(scope, release.blob.sha256));
-    TUTTI_TRY(change_usage(std::move(**usage), -1, 0, -stored.size));
+    TUTTI_TRY(change_usage(std::move(**usage), -1, 0, -stored.size, is_member_log));
     return request_deletion(released_object_key(release.blob), model::encode(release.blob));
   }
 

@@ -127,12 +127,14 @@ struct release_blob {
   static constexpr message_traits traits{.name = "release_blob", .protocol = 5};
 
   model::blob_ref blob{};
+  std::int64_t log_time = 0; ///< when it was recorded as a member's log, if it is one. Protocol 6
 
   bool operator==(const release_blob&) const = default;
 
   template <class Self = release_blob>
   static constexpr auto fields() {
-    return field_list(model::field(1, "blob", &Self::blob));
+    return field_list(model::field(1, "blob", &Self::blob),
+                      model::field(1140, "log_time", &Self::log_time));
   }
 };
 

@@ -37,11 +37,18 @@ rows::key_builder released_objects_prefix() {
   return builder;
 }
 
+std::string member_logs_prefix(time_ms time) {
+  rows::key_builder builder{blob_ledger_table};
+  builder.key += 'l';
+  return builder.number(time).key;
+}
+
 template <class Row>
-result<std::vector<Row>> first_ledger_rows(const row_reader& reader, const std::string& prefix,
+result<std::vector<Row>> first_ledger_rows(const row_reader& reader,
+                                           const std::pair<std::string, std::string>& range,
                                            std::size_t count_max) {
   std::vector<Row> found;
-  const auto [from, to] = rows::range_of_prefix(prefix);
+  const auto& [from, to] = range;
   const auto ok = scan_rows<Row>(reader, from, to, [&](std::string_view, Row&& row) {
     found.push_back(std::move(row));
     return found.size() < count_max;
@@ -128,6 +135,10 @@ std::string released_object_key(const model::blob_ref& blob) {
          + blob.sha256;
 }
 
+std::string member_log_key(const release_blob& release) {
+  return member_logs_prefix(release.log_time) + release.blob.sha256;
+}
+
 result<blob_totals> read_blob_totals(const row_reader& reader) {
   const auto row = TUTTI_TRY(read_row<blob_totals>(reader, blob_totals_key()));
   return row.value_or(blob_totals{});
@@ -140,12 +151,22 @@ result<blob_ledger_memory> load_blob_ledger(const entity_id&, const row_reader& 
 
 result<std::vector<model::blob_scope>> read_blob_deletions(const row_reader& reader,
                                                            std::size_t count_max) {
-  return first_ledger_rows<model::blob_scope>(reader, blob_deletions_prefix().key, count_max);
+  return first_ledger_rows<model::blob_scope>(reader,
+                                              rows::range_of_prefix(blob_deletions_prefix().key),
+                                              count_max);
 }
 
 result<std::vector<model::blob_ref>> read_released_objects(const row_reader& reader,
                                                            std::size_t count_max) {
-  return first_ledger_rows<model::blob_ref>(reader, released_objects_prefix().key, count_max);
+  return first_ledger_rows<model::blob_ref>(reader,
+                                            rows::range_of_prefix(released_objects_prefix().key),
+                                            count_max);
+}
+
+result<std::vector<release_blob>> read_member_logs(const row_reader& reader, time_ms end,
+                                                   std::size_t count_max) {
+  return first_ledger_rows<release_blob>(reader, {member_logs_prefix(0), member_logs_prefix(end)},
+                                         count_max);
 }
 
 result<std::string> read_blob_rows(const row_reader& reader, const model::blob_scope& scope,

@@ -121,6 +121,8 @@ std::optional<model::blob_ref> object_of_blob_row(std::string_view key, std::str
 std::string blob_totals_key();
 std::string blob_deletion_key(const model::blob_scope& scope);
 std::string released_object_key(const model::blob_ref& blob);
+/// The row holds the message that releases a member's log.
+std::string member_log_key(const release_blob& release);
 
 result<blob_totals> read_blob_totals(const row_reader& reader);
 result<blob_ledger_memory> load_blob_ledger(const entity_id& id, const row_reader& reader);
@@ -132,6 +134,10 @@ result<std::vector<model::blob_scope>> read_blob_deletions(const row_reader& rea
 /// The same for blobs that were released one by one.
 result<std::vector<model::blob_ref>> read_released_objects(const row_reader& reader,
                                                            std::size_t count_max);
+
+/// The releases of the oldest logs that members have stored before `end`.
+result<std::vector<release_blob>> read_member_logs(const row_reader& reader, time_ms end,
+                                                   std::size_t count_max);
 
 /// Bytes of a blob that is stored as rows. @pre the range is inside the blob
 result<std::string> read_blob_rows(const row_reader& reader, const model::blob_scope& scope,

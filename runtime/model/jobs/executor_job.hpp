@@ -32,6 +32,10 @@ struct log_archive {
   std::int64_t index_position = 0;
   /// The member that ran the job has the logs too, and all of them if `bytes` is only their end.
   bool has_member_copy = false;
+  /// Of `bytes` beside a `blob` whose upload was deferred. They are the end of the logs.
+  std::int64_t tail_index_position = 0;
+  /// When a member archived the logs, which expire by `step-log-retention`. 0: with their run.
+  std::int64_t member_time = 0;
 
   bool operator==(const log_archive&) const = default;
 
@@ -39,7 +43,9 @@ struct log_archive {
   static constexpr auto fields() {
     return field_list(field(1, "bytes", &Self::bytes), field(2, "blob", &Self::blob),
                       field(3, "index_position", &Self::index_position),
-                      field(1035, "has_member_copy", &Self::has_member_copy));
+                      field(1035, "has_member_copy", &Self::has_member_copy),
+                      field(1140, "tail_index_position", &Self::tail_index_position),
+                      field(1141, "member_time", &Self::member_time));
   }
 };
 
