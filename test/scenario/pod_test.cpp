@@ -99,6 +99,30 @@ TEST_CASE("what a pod prints and what its job uploads become params, and what it
   CHECK(artifact.at("type") == "KUBERNETES");
 }
 
+TEST_CASE("a pod warns if its log was rotated unseen, or may have been and a default stands") {
+  const auto warns = [](time_ms first, time_ms last, const std::string& params) {
+    world w;
+    w.options().kubernetes = true;
+    w.push(one_pod(params));
+    w.start();
+    pod_update update;
+    update.step_uuid = w.pod_of("a").step_uuid;
+    for (const auto next : {phase::running, phase::succeeded}) {
+      update.phase = next;
+      update.log_start = next == phase::running ? first : last;
+      w.post(step_entity("wf", 1, 1, "a"), make_message(update));
+      w.pass(1);
+    }
+    CHECK(w.run() == "SUCCEEDED");
+    return w.step_tells("a", "print the outputs last");
+  };
+  CHECK(warns(5, 6, ""));
+  CHECK(warns(0, 6, "rows: 0"));
+  CHECK_FALSE(warns(0, 6, ""));
+  CHECK_FALSE(warns(5, 5, "rows: 0"));
+  CHECK_FALSE(warns(5, 0, "rows: 0"));
+}
+
 TEST_CASE("a pod warns if its log lacks the outputs that its command prints") {
   for (const std::string command : {"work", "echo MAESTRO_OUTPUT_START_TOKEN"})
     for (const std::string outputs : {"", R"({"n":5})"}) {

@@ -57,6 +57,13 @@ std::string parameter(const std::string& target, const std::string& name) {
   return target.substr(at, target.find('&', at) - at);
 }
 
+json::object timed_status(const char* phase, const char* state) {
+  const json::object times{{"startedAt", "2027-01-15T08:00:00Z"},
+                           {"finishedAt", "2027-01-15T09:00:00Z"}};
+  const json::object container{{"name", "maestro-job"}, {"state", json::object{{state, times}}}};
+  return {{"phase", phase}, {"containerStatuses", json::array{container}}};
+}
+
 json::object ended(int exit_code) {
   return {{"phase", exit_code == 0 ? "Succeeded" : "Failed"},
           {"containerStatuses",
@@ -159,13 +166,20 @@ void fake_kubernetes::set_status(const std::string& name, json::object status) {
 void fake_kubernetes::run(const std::string& name, std::string log) {
   const std::lock_guard guard{lock_};
   logs_[name] = std::move(log);
-  set_status(name, {{"phase", "Running"}});
+  set_status(name, log_start_.empty() ? json::object{{"phase", "Running"}}
+                                      : timed_status("Running", "running"));
 }
 
 void fake_kubernetes::finish(const std::string& name, int exit_code, std::string log) {
   const std::lock_guard guard{lock_};
   logs_[name] = std::move(log);
-  set_status(name, ended(exit_code));
+  set_status(name, log_start_.empty() || exit_code != 0 ? ended(exit_code)
+                                                        : timed_status("Succeeded", "terminated"));
+}
+
+void fake_kubernetes::set_log_start(std::string timestamp) {
+  const std::lock_guard guard{lock_};
+  log_start_ = std::move(timestamp);
 }
 
 void fake_kubernetes::wait(const std::string& name, const std::string& reason,
@@ -293,6 +307,8 @@ fake_kubernetes::response fake_kubernetes::answer(const request& asked) {
     --logs_refused_;
     return refuse(log_status_, "no log");
   }
+  if (is_log && target.find("timestamps=true") != std::string::npos && !logs_[name].empty())
+    return reply(200, log_start_ + " " + logs_[name]);
   if (is_log) {
     ++log_reads_;
     changed_.notify_all();

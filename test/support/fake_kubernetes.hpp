@@ -51,6 +51,9 @@ public:
   void run(const std::string& name, std::string log = {});
   /// Its container ends with this exit code after it has printed `log`.
   void finish(const std::string& name, int exit_code = 0, std::string log = {});
+  /// From now on, containers run from 08:00 to 09:00 UTC on 2027-01-15, and logs start at this
+  /// time.
+  void set_log_start(std::string timestamp);
   void wait(const std::string& name, const std::string& reason, const std::string& message);
   /// The JSON list of the events of each pod. Until then, the role may not read events.
   void set_events(const std::string& items);
@@ -101,6 +104,7 @@ private:
   mutable std::condition_variable changed_;
   std::map<std::string, boost::json::value> pods_;
   std::map<std::string, std::string> logs_;
+  std::string log_start_;
   std::string events_;
   std::vector<std::string> made_;
   std::vector<change> history_;

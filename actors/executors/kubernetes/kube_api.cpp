@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ctime>
 
 namespace tutti::remote {
 
@@ -270,6 +271,9 @@ result<pod_seen> read_pod(const json::value& x) {
   out.cannot_start = cannot_start_container(container_state(status, "waiting"), out.is_executor);
   out.is_scheduled = !text_in(member(&x, "spec"), "nodeName").empty();
   out.has_exited = container_state(status, "terminated") != nullptr;
+  const auto* container = container_state(status, out.has_exited ? "terminated" : "running");
+  out.start_time = parse_kube_time(text_in(container, "startedAt"));
+  out.end_time = parse_kube_time(text_in(container, "finishedAt"));
   out.out_of_memory = out.phase == kind::failed
                       && had_memory_kill(container_state(status, "terminated"));
   if (out.terminating || is_evicted(status))
@@ -450,6 +454,29 @@ http_request read_log_request(const kube_place& at, const std::string& name) {
                         pods_url(at) + "/" + name + "/log?container=" + engine::pod_container);
   out.timeout_ms = pod_log_timeout_ms;
   return out;
+}
+
+http_request log_start_request(const kube_place& at, const std::string& name) {
+  return request_to(at, "GET", read_log_request(at, name).url + "&timestamps=true&limitBytes=36");
+}
+
+std::int64_t parse_kube_time(const std::string& text) {
+  std::tm parts{};
+  const auto* end = ::strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &parts);
+  if (end == nullptr)
+    return 0;
+  std::string_view rest{end};
+  std::int64_t fraction_ms = 0;
+  if (rest.starts_with('.'))
+    rest.remove_prefix(1);
+  for (std::int64_t scale = 100; !rest.empty() && rest[0] >= '0' && rest[0] <= '9'; scale /= 10) {
+    fraction_ms += scale * (rest[0] - '0');
+    rest.remove_prefix(1);
+  }
+  std::tm zone{};
+  if (::strptime(std::string{rest}.c_str(), "%z", &zone) == nullptr)
+    return 0;
+  return ((::timegm(&parts) - zone.tm_gmtoff) * ms_per_s) + fraction_ms;
 }
 
 http_request follow_log_request(const kube_place& at, const std::string& name) {

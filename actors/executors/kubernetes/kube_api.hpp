@@ -53,6 +53,9 @@ struct pod_seen {
   bool has_exited = false; ///< its kubelet has reported that the step's container has terminated
   bool out_of_memory = false;
   std::string disruption; ///< why its termination has started; empty if it has not
+  // Of the step's container, in ms by the clock of its kubelet. 0: unknown.
+  std::int64_t start_time = 0;
+  std::int64_t end_time = 0;
 
   bool has_ended() const { return phase > phase_type::running; }
 };
@@ -141,5 +144,10 @@ http_request secret_request(const kube_place& at, const std::string& method,
 http_request read_log_request(const kube_place& at, const std::string& name);
 /// The same, and all that follows until the container exits.
 http_request follow_log_request(const kube_place& at, const std::string& name);
+/// Only the timestamp at which that file starts.
+http_request log_start_request(const kube_place& at, const std::string& name);
+
+/// The RFC 3339 timestamp at the start of the text, in ms; 0 if there is none.
+std::int64_t parse_kube_time(const std::string& text);
 
 } // namespace tutti::remote

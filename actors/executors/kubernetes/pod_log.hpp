@@ -28,6 +28,8 @@ public:
       scanner_ = earlier;
   }
 
+  bool has_outputs() const { return scanner_.has_outputs(); }
+
   void feed(std::string_view bytes) {
     scanner_.feed(bytes);
     take(secrets_.feed(bytes));

@@ -71,6 +71,10 @@ struct awaited_pod {
   model::blob_scope scope{};           ///< of its stored log
   http_client::call_id log_stream = 0; ///< while its log is followed
   std::shared_ptr<const worker::output_scanner> early_outputs;
+  bool was_waiting = false;   ///< this node has seen it before its start
+  bool is_followed = false;   ///< its log was, from its start and without a gap
+  bool is_silent = false;     ///< its log was empty at each look since its start
+  std::int64_t log_start = 0; ///< of the first file of its log, if this node has seen that
   std::string refusal; ///< of the order, until it is known whether the pod is there all the same
   rejection refusal_kind = rejection::other;
   std::string_view refusal_reason{}; ///< a `failure_reason`, if one is known
@@ -200,7 +204,15 @@ private:
   void end_with_log(awaited_pod& x, const pod_seen& now, pod_log& text);
   void end_after_storing(awaited_pod& pod, const pod_seen& now, engine::pod_update update,
                          std::shared_ptr<pod_log_spool> spool);
+
+  // -- the rotation of a log ----------------------------------------------------------------------
+
+  void watch_log(const std::string& uuid, awaited_pod& pod, const pod_seen& now);
   void follow_log(const std::string& uuid, int tries);
+  void find_log_start(const std::string& uuid, int tries);
+  /// Continues with `end_after_storing`.
+  void check_rotation(awaited_pod& pod, const pod_seen& now, engine::pod_update update,
+                      const std::shared_ptr<pod_log_spool>& spool);
 
   // -- pods that run an executor ------------------------------------------------------------------
 

@@ -90,6 +90,7 @@ void pods::end_without_log(awaited_pod& x, const pod_seen& now,
 }
 
 void pods::end_with_log(awaited_pod& x, const pod_seen& now, pod_log& text) {
+  const auto has_final_outputs = text.has_outputs();
   if (x.early_outputs)
     text.inherit_outputs(*x.early_outputs);
   auto news = end_of(now);
@@ -107,13 +108,15 @@ void pods::end_with_log(awaited_pod& x, const pod_seen& now, pod_log& text) {
     if (!news.masked_outputs.empty())
       news.message += "; " + params::describe_masked(news.masked_outputs.back());
   }
-  if (text.spool() && text.spool()->size() > std::ssize(news.last_lines))
-    return end_after_storing(x, now, std::move(news), text.spool());
-  end(x, std::move(news));
+  if (news.phase == phase::succeeded && !has_final_outputs)
+    return check_rotation(x, now, std::move(news), text.spool());
+  end_after_storing(x, now, std::move(news), text.spool());
 }
 
 void pods::end_after_storing(awaited_pod& pod, const pod_seen& now, engine::pod_update update,
                              std::shared_ptr<pod_log_spool> spool) {
+  if (!spool || spool->size() <= std::ssize(update.last_lines))
+    return end(pod, std::move(update));
   ++log_reads_;
   auto done = as_message<result<model::log_archive>>(
     [this, now, update = std::move(update)](const result<model::log_archive>& logs) mutable {

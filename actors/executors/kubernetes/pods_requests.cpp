@@ -113,9 +113,8 @@ void pods::take(const std::string& uuid, awaited_pod& x, const pod_seen& now) {
       return end(x, std::move(update));
     }
   }
-  if (!x.is_executor && now.phase == pod_seen::phase_type::running
-      && !std::exchange(x.is_running, true))
-    follow_log(uuid, 1);
+  if (!x.is_executor)
+    watch_log(uuid, x, now);
   track_events(uuid, x, now);
   if (x.is_executor)
     take_executor(uuid, x, now);

@@ -88,6 +88,9 @@ struct pod_update {
   std::string reason{};
   bool out_of_memory = false;
   std::optional<model::log_archive> logs{}; ///< with its end, if more than `last_lines` is stored
+  /// The time at which a file of its log starts, which identifies the file. With `running`, that is
+  /// the first file. With `succeeded`, it is the newest one, if outputs before it would be lost.
+  std::int64_t log_start = 0;
   // Of executor pods only.
   bool is_scheduled = false;
   bool has_exited = false; ///< its kubelet has confirmed that the step's container has terminated
@@ -95,15 +98,17 @@ struct pod_update {
   template <class self = pod_update>
   static constexpr auto fields() {
     using model::field;
-    return field_list(
-      field(1, "step_uuid", &self::step_uuid), field(2, "phase", &self::phase),
-      field(3, "time", &self::time), field(4, "message", &self::message),
-      field(5, "last_lines", &self::last_lines), field(6, "outputs_json", &self::outputs_json),
-      field(7, "has_ended", &self::has_ended), field(8, "warning", &self::warning),
-      field(145, "no_retry", &self::no_retry), field(180, "reason", &self::reason),
-      field(120, "masked_outputs", &self::masked_outputs),
-      field(680, "is_scheduled", &self::is_scheduled), field(681, "has_exited", &self::has_exited),
-      field(682, "out_of_memory", &self::out_of_memory), field(1035, "logs", &self::logs));
+    return field_list(field(1, "step_uuid", &self::step_uuid), field(2, "phase", &self::phase),
+                      field(3, "time", &self::time), field(4, "message", &self::message),
+                      field(5, "last_lines", &self::last_lines),
+                      field(6, "outputs_json", &self::outputs_json),
+                      field(7, "has_ended", &self::has_ended), field(8, "warning", &self::warning),
+                      field(145, "no_retry", &self::no_retry), field(180, "reason", &self::reason),
+                      field(120, "masked_outputs", &self::masked_outputs),
+                      field(680, "is_scheduled", &self::is_scheduled),
+                      field(681, "has_exited", &self::has_exited),
+                      field(682, "out_of_memory", &self::out_of_memory),
+                      field(1035, "logs", &self::logs), field(1140, "log_start", &self::log_start));
   }
 };
 

@@ -277,6 +277,8 @@ struct pod_state {
   bool out_of_memory = false;
   bool has_failed_container = false; ///< and `last_lines` may say why
   std::string lost_output{};         ///< why what it has printed is not known
+  time_ms first_log_start = 0;       ///< `pod_update::log_start` with `running`
+  time_ms last_log_start = 0;        ///< and with `succeeded`
 
   bool operator==(const pod_state&) const = default;
 
@@ -290,6 +292,8 @@ struct pod_state {
                       field(8, "outputs_json", &self::outputs_json),
                       field(1035, "out_of_memory", &self::out_of_memory),
                       field(1036, "lost_output", &self::lost_output),
+                      field(1140, "first_log_start", &self::first_log_start),
+                      field(1141, "last_log_start", &self::last_log_start),
                       field(1037, "has_failed_container", &self::has_failed_container),
                       field(120, "masked_outputs", &self::masked_outputs));
   }

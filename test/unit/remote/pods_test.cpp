@@ -282,6 +282,31 @@ TEST_CASE("outputs survive the rotation of the log") {
   CHECK(n.next(phase::succeeded).outputs_json == R"({"n":5})");
 }
 
+TEST_CASE("the starts of the first and last log file are reported, unless no output can be lost") {
+  constexpr std::int64_t start = 1'800'000'000'000;
+  for (const auto restarts : {false, true})
+    for (const auto& [log, last_start] :
+         {std::pair<std::string, std::int64_t>{"rest", start + 60'000},
+          {"", start + 3'601'000},
+          {prints_outputs, 0}}) {
+      test::fake_kubernetes api;
+      auto member = std::make_unique<node>(api);
+      member->order("u1");
+      member->next(phase::created);
+      api.set_log_start("2027-01-15T10:00:05.250000000+02:00");
+      api.run("u1", "first");
+      CHECK(member->next(phase::running).log_start == start + 5250);
+      if (restarts) {
+        member = std::make_unique<node>(api);
+        member->order("u1", true);
+        member->next(phase::created);
+      }
+      api.set_log_start("2027-01-15T08:01:00Z");
+      api.finish("u1", 0, log);
+      CHECK(member->next(phase::succeeded).log_start == (restarts ? last_start : 0));
+    }
+}
+
 TEST_CASE("a stop does not wait for the next try to read a log") {
   test::fake_kubernetes api;
   node n{api, std::chrono::hours{1}};

@@ -33,6 +33,14 @@ constexpr auto missing_pod_outputs
   = "The pod's command has output markers, but its log has no outputs. Kubernetes may have rotated "
     "the log: print the outputs last, or upload them";
 
+constexpr auto rotated_pod_log
+  = "Kubernetes no longer serves the start of the pod's log, and no node followed it throughout, "
+    "so outputs may be lost: print the outputs last, or upload them";
+
+constexpr auto unwatched_pod_log
+  = "No node saw the start of the pod's log, and the rest has no outputs. If Kubernetes rotated "
+    "the log, they are lost: print the outputs last, or upload them";
+
 /// Under which uploads of pods are kept.
 constexpr auto pod_job_type = "Kubernetes";
 
@@ -60,12 +68,27 @@ job_update report_of_finished_pod(const pod_state& pod) {
   return report;
 }
 
-/// Kubernetes does not say whether it has rotated a log, so only the command can show a loss.
 bool pod_command_prints_outputs(const model::param_map& params) {
   const auto* settings = params.find("kubernetes");
   return settings != nullptr && settings->evaluated_result
          && model::json_text(*settings->evaluated_result).find("MAESTRO_OUTPUT_START")
               != std::string::npos;
+}
+
+/// Empty unless a rotation of the log may have taken outputs. Nobody knows whether there were any,
+/// so this fails no step.
+std::string loss_by_log_rotation(const pod_state& pod, const step_memory& step, bool has_outputs) {
+  if (pod.first_log_start != 0 && pod.last_log_start > pod.first_log_start)
+    return rotated_pod_log;
+  if (has_outputs)
+    return {};
+  if (step.params && pod_command_prints_outputs(*step.params))
+    return missing_pod_outputs;
+  // The pod may just have been silent. Without a default, whoever reads a lost output fails.
+  const auto& declared = step.definition().params;
+  const auto has_defaults = declared
+                            && declared->size() > (declared->contains("kubernetes") ? 1U : 0U);
+  return has_defaults && pod.last_log_start > pod.first_log_start ? unwatched_pod_log : "";
 }
 
 job_update report_of_lost_pod(const pod_update& update) {
@@ -177,6 +200,8 @@ void pod_executor::on(const pod_update& x) {
     case phase::running:
       pod_->created = true;
       pod_->message.clear();
+      if (pod_->first_log_start == 0)
+        pod_->first_log_start = x.log_start;
       if (attempt_.current_status() == step_status::starting)
         attempt_.move(step_status::running);
       attempt_.rest();
@@ -216,6 +241,7 @@ void pod_executor::on_pod_ended(const pod_update& x) {
   pod.masked_outputs = x.masked_outputs;
   pod.out_of_memory = x.out_of_memory;
   pod.has_failed_container = !pod.succeeded && x.reason.empty() && x.warning.empty();
+  pod.last_log_start = x.log_start;
   logs_ = x.logs;
   attempt_.cancel_timeout();
   if (pod.succeeded)
@@ -279,9 +305,8 @@ void pod_executor::on(const output_data_told& x) {
   if (pod_->succeeded && mem_.state.external_id && !continues)
     external_work_.record({});
   auto report = report_of_finished_pod(*pod_);
-  if (printed.empty() && uploaded.empty() && mem_.params
-      && pod_command_prints_outputs(*mem_.params))
-    report.files.tolerated_loss = missing_pod_outputs;
+  report.files.tolerated_loss = loss_by_log_rotation(*pod_, mem_,
+                                                     !printed.empty() || !uploaded.empty());
   const auto verdict
     = judge_attempt({.report = report,
                      .place = job_ending::place_type::plain_pod,
