@@ -129,10 +129,11 @@ status copy_node_files(const std::vector<stopped_node>& nodes, const std::filesy
   std::string key;
   for (const auto& node : nodes) {
     std::error_code ignored;
-    std::filesystem::copy(node.path / "ended", data / "ended",
-                          copy_options::recursive | copy_options::create_hard_links
-                            | copy_options::skip_symlinks,
-                          ignored);
+    for (const auto* logs : {"ended", "deferred-logs"})
+      std::filesystem::copy(node.path / logs, data / logs,
+                            copy_options::recursive | copy_options::create_hard_links
+                              | copy_options::skip_symlinks,
+                            ignored);
     if (key.empty())
       key = small_file_content(node.path / "secret.key");
   }
