@@ -269,7 +269,7 @@ void warm_parent::take_packet(const std::string& packet) {
   if (std::int32_t rss_kb = 0; kind == "idle" && words >> report_.cpu_us >> rss_kb) {
     report_.max_rss_bytes = std::int64_t{rss_kb} * 1024;
     report_.idle = true;
-    words >> report_.session_bytes >> report_.is_stale;
+    words >> report_.session_bytes >> report_.is_stale >> report_.import_us;
   }
 }
 
@@ -331,7 +331,8 @@ std::string warm_parent::idle_event() const {
     event.insert({{"warm", true},
                   {"age_ms", age_ms()},
                   {"parent_bytes", tree_.bytes()},
-                  {"session_bytes", report_.session_bytes}});
+                  {"session_bytes", report_.session_bytes},
+                  {"import_us", report_.import_us}});
   return boost::json::serialize(event);
 }
 

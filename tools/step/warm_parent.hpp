@@ -24,6 +24,7 @@ struct warm_report {
   std::int64_t cpu_us = 0;
   std::int64_t max_rss_bytes = 0;
   std::int64_t session_bytes = 0;
+  std::int64_t import_us = 0;
   /// What the parent has imported is out of date.
   bool is_stale = false;
 };

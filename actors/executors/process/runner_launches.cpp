@@ -35,16 +35,18 @@ void runner_loop::on(launch_job& command) {
 /// False if its folder has to say what became of the job. Else it runs, waits for the next try, or
 /// has ended.
 bool runner_loop::try_to_begin(job& one) {
-  if (!one.told_to_end && clock::now() < one.begin_by) {
+  // A job that has only waited for a parent is stopped like one that has not waited.
+  if ((!one.told_to_end || one.waiting) && clock::now() < one.begin_by) {
     const auto begun = begin(one, *one.unstarted);
     one.refusal = begun ? "" : "step " + one.step_uuid + ": " + begun.error().message;
     const auto lacks_room = !begun && begun.error().code == ec::disk_full;
     // Its failure would only pass the slot to the next job, until the whole queue has failed.
     if (lacks_room && one.unstarted->limits.lease_ms == 0)
       one.begin_by = clock::now() + begin_patience;
-    if (lacks_room || (!begun && begun.error().code == ec::unavailable))
+    if (one.waiting || lacks_room || (!begun && begun.error().code == ec::unavailable))
       return true;
   }
+  one.waiting.reset();
   const auto repeated = one.unstarted->repeated;
   one.unstarted.reset();
   if (one.refusal.empty())
@@ -54,6 +56,24 @@ bool runner_loop::try_to_begin(job& one) {
     return false;
   refuse(one);
   return true;
+}
+
+bool runner_loop::waits_for_parent(job& one, const job_spec& spec) {
+  constexpr auto check_interval = 50ms;
+  if (is_stopping_ || one.told_to_end || spec.repeated
+      || !warm_.should_wait(one.warm, one.waiting)) {
+    one.waiting.reset();
+    return false;
+  }
+  one.look_at = clock::now() + check_interval;
+  one.pause = first_pause;
+  return true;
+}
+
+void runner_loop::wake_waiting_jobs() {
+  for (const auto id : unlinked_)
+    if (auto& one = jobs_.at(id); one.waiting)
+      one.look_at = clock::now();
 }
 
 /// Fills a folder under a spare name and then renames it, so a folder of an attempt is complete.
@@ -101,6 +121,8 @@ status runner_loop::begin(job& one, job_spec& spec) {
     one.warm = warm_.claim(spec, *spec.python);
     spec.python.reset();
   }
+  if (waits_for_parent(one, spec))
+    return unit{};
   const auto prepared = TUTTI_TRY(prepare_folder(spec));
   if (!prepared) {
     // What became of the job is found out by looking.

@@ -36,11 +36,10 @@ void runner_loop::run() {
   std::array<epoll_event, 64> events{};
   for (;;) {
     const auto count = ::epoll_wait(epoll_.get(), events.data(), events.size(), wait_ms());
-    bool go_on = true;
     for (int i = 0; i < count; ++i) {
       const auto id = events[static_cast<std::size_t>(i)].data.u64;
       if (id == wake_id)
-        go_on = take_commands();
+        take_commands();
       else if (const auto found = jobs_.find(id); found != jobs_.end())
         hear(found->second);
     }
@@ -53,7 +52,7 @@ void runner_loop::run() {
     queue_.warm_count = usage.count;
     queue_.warm_bytes = usage.bytes;
     supervisors_.tidy();
-    if (!go_on)
+    if (is_stopping_)
       return;
   }
 }
@@ -72,19 +71,19 @@ std::string runner_loop::path_of(const std::string& step_uuid) const {
   return options_.runs_dir + "/" + step_uuid;
 }
 
-bool runner_loop::take_commands() {
+void runner_loop::take_commands() {
   std::uint64_t ignored = 0;
   [[maybe_unused]] const auto n = ::read(queue_.wake.get(), &ignored, sizeof ignored);
   std::vector<runner_command> commands;
-  bool stopping = false;
   {
     const std::scoped_lock guard{queue_.mutex};
     commands.swap(queue_.commands);
-    stopping = queue_.stopping;
+    is_stopping_ = queue_.stopping;
   }
   for (auto& command : commands)
     std::visit([this](auto& one) { on(one); }, command);
-  return !stopping;
+  if (is_stopping_)
+    wake_waiting_jobs();
 }
 
 void runner_loop::on(attach_job& command) {
@@ -124,6 +123,7 @@ void runner_loop::end(job& one, job_result outcome) {
   if (one.supervisor > 0)
     supervisors_.expect_exit(one.supervisor);
   warm_.on_job_ended(one.warm);
+  wake_waiting_jobs();
   parked_.remove(step_uuid);
   std::erase(unlinked_, id);
   ids_.erase(step_uuid);

@@ -53,6 +53,8 @@ private:
     std::string refusal{};
     bool told_to_end = false;
     warm_claim warm{};
+    /// Set while it waits for a busy warm parent.
+    std::optional<busy_parents::waiting_job> waiting{};
     /// Since when each look has failed.
     std::optional<time_point> unreadable_since{};
     time_point look_at{};
@@ -71,7 +73,7 @@ private:
   // runner_loop.cpp
   int wait_ms() const;
   std::string path_of(const std::string& step_uuid) const;
-  bool take_commands();
+  void take_commands();
   void on(attach_job& command);
   void on(terminate_job& command);
   job& remember(const std::string& step_uuid);
@@ -81,6 +83,8 @@ private:
   // runner_launches.cpp
   void on(launch_job& command);
   bool try_to_begin(job& one);
+  bool waits_for_parent(job& one, const job_spec& spec);
+  void wake_waiting_jobs();
   status publish_folder(const job_spec& spec);
   result<bool> prepare_folder(const job_spec& spec);
   status begin(job& one, job_spec& spec);
@@ -124,6 +128,7 @@ private:
   warm_pool warm_;
   parked_drivers parked_{options_.parked_max};
   bool is_draining_ = false;
+  bool is_stopping_ = false;
   std::unordered_map<std::string, std::uint64_t> ids_;
   std::unordered_map<std::uint64_t, job> jobs_;
   std::uint64_t next_id_ = 1;

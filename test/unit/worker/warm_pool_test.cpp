@@ -46,7 +46,7 @@ struct warm_pool_fixture {
 
   /// Returns whether the job has found an idle parent.
   bool run_job(const std::string& run, const std::string& variable, std::int64_t age_ms = 0) {
-    const auto claimed = claim(run, variable);
+    auto claimed = claim(run, variable);
     const auto was_warm = pool.take(claimed).has_value();
     pool.keep({.pid = pretended_pid, .link = {}}, claimed, {.age_ms = age_ms});
     pool.on_job_ended(claimed);
@@ -78,7 +78,8 @@ TEST_CASE_FIXTURE(warm_pool_fixture, "a warm parent is renewed without a job, be
   tidy_until_idle(4);
   CHECK(file_count() == 3);
   for (const std::string name : {"young", "aging", "expired"}) {
-    auto parent = pool.take(claim("next/1", name));
+    auto claimed = claim("next/1", name);
+    auto parent = pool.take(claimed);
     REQUIRE(parent.has_value());
     CHECK_MESSAGE((parent->pid == pretended_pid) == (name == "young"), name);
     parent->link = {};

@@ -40,12 +40,34 @@ bool idle_parents::has(const std::string& key) const {
   return std::ranges::any_of(parents_, [&](const auto& one) { return one.claim.key == key; });
 }
 
+std::vector<module_list> idle_parents::modules_of(const std::string& family) const {
+  std::vector<module_list> lists;
+  for (const auto& one : parents_)
+    if (one.claim.session.empty() && one.claim.key.starts_with(family))
+      lists.push_back(one.claim.parent_modules);
+  return lists;
+}
+
+const idle_parent* idle_parents::find_best(const warm_claim& claim) const {
+  const idle_parent* best = nullptr;
+  std::size_t best_count = 0;
+  for (const auto& one : parents_) {
+    if (one.claim.key != claim.key || !one.claim.session.empty())
+      continue;
+    if (const auto count = imported_count(one.claim.parent_branches, claim.branch);
+        count >= best_count) {
+      best = &one;
+      best_count = count;
+    }
+  }
+  return best;
+}
+
 std::optional<idle_parent> idle_parents::take(const warm_claim& claim) {
   const auto fits = [&](const idle_parent& one) { return one.claim.key == claim.key; };
-  for (const auto& session : {claim.session, std::string{}})
-    for (auto one = parents_.end(); one != parents_.begin();)
-      if (--one; fits(*one) && one->claim.session == session)
-        return extract(one);
+  for (const auto* one : {find_session(claim.session), find_best(claim)})
+    if (one != nullptr && fits(*one))
+      return extract(parents_.begin() + (one - parents_.data()));
   const auto oldest = std::ranges::find_if(parents_, fits);
   if (oldest == parents_.end())
     return std::nullopt;

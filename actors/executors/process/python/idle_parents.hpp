@@ -15,6 +15,13 @@ struct warm_claim {
   /// Empty for a job that starts cold.
   std::string key{};
   module_list parent_modules{};
+  module_list job_modules{};
+  /// The job's libraries; empty if its parent has no branches.
+  module_list branch{};
+  /// Those of the parent's recent jobs, joined by `with_module_list`.
+  module_list parent_branches{};
+  /// See `busy_parents::add`.
+  std::uint64_t busy_number = 0;
   std::string session{};
   std::string run{};
   bool is_last_of_run = false;
@@ -43,6 +50,12 @@ public:
   const idle_parent* find_session(const std::string& session) const;
 
   bool has(const std::string& key) const;
+
+  /// Of the parents without a session whose keys start with `family`.
+  std::vector<module_list> modules_of(const std::string& family) const;
+
+  /// The parent without a session that has most of the claim's libraries, or null.
+  const idle_parent* find_best(const warm_claim& claim) const;
 
   /// Prefers the claim's session. Takes the parent of another one only for lack of capacity.
   std::optional<idle_parent> take(const warm_claim& claim);

@@ -117,6 +117,15 @@ void parent_recipes::remove_unused_since(std::int64_t time) {
       remove(std::string{entry->first});
 }
 
+std::vector<module_list> parent_recipes::modules_of(const std::string& family) const {
+  std::vector<module_list> lists;
+  for (auto entry = recipes_.lower_bound(family);
+       entry != recipes_.end() && entry->second.family == family; ++entry)
+    if (!entry->second.is_planned)
+      lists.push_back(entry->second.order.warm->parent_modules);
+  return lists;
+}
+
 bool parent_recipes::has_changing_families(const std::string& run,
                                            const std::string& family) const {
   if (run.empty())

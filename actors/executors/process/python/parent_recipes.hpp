@@ -22,6 +22,8 @@ struct parent_recipe {
   std::int64_t used_ms = 0;
   /// When a parent is to be started ahead of its jobs.
   std::int64_t start_ms = never;
+  /// Jobs keep using a smaller parent until this one has started.
+  bool is_planned = false;
   /// `order` has a branch that its file lacks.
   bool has_new_branch = false;
   /// `used_ms` in its file; absent until a parent has started.
@@ -62,6 +64,8 @@ public:
 
   void remove(const std::string& key);
   void remove_unused_since(std::int64_t time);
+
+  std::vector<module_list> modules_of(const std::string& family) const;
 
   /// Whether the workflow of `run` has several families that no second run has used, other than
   /// `family`. The usual cause is an `env` with a date or an ID.

@@ -52,7 +52,8 @@ std::optional<warm_state> warm_state_in(const boost::json::object& event) {
   };
   if (!event.contains("warm"))
     return std::nullopt;
-  return warm_state{number("age_ms"), number("parent_bytes"), number("session_bytes")};
+  return warm_state{number("age_ms"), number("parent_bytes"), number("session_bytes"),
+                    number("import_us")};
 }
 
 result<parent_startup> parent_startup::start(const step_order& recipe, runner_options options) {

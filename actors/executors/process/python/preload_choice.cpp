@@ -30,6 +30,40 @@ bool is_library_module(const std::string& module) {
          == std::string_view::npos;
 }
 
+std::pair<std::size_t, std::size_t> size_of_parent(const module_list& parent) {
+  return {libraries_in(parent).size(), parent.size()};
+}
+
+const module_list* largest_fitting_parent(const module_list& job,
+                                          const std::vector<module_list>& parents) {
+  const auto libraries = libraries_in(job);
+  const auto is_imported = [&](const auto& module) { return std::ranges::count(job, module) != 0; };
+  const module_list* best = nullptr;
+  for (const auto& parent : parents) {
+    if (!std::ranges::all_of(parent, is_imported))
+      continue;
+    const auto own = libraries_in(parent);
+    if (own.empty() == libraries.empty() && std::ranges::mismatch(own, libraries).in1 == own.end()
+        && (best == nullptr || size_of_parent(parent) > size_of_parent(*best)))
+      best = &parent;
+  }
+  return best;
+}
+
+/// The longest common prefix with a parent if it has more than `count` libraries, or else all.
+module_list shared_libraries(module_list libraries, const std::vector<module_list>& parents,
+                             std::size_t count) {
+  std::size_t longest = 0;
+  for (const auto& parent : parents) {
+    const auto own = libraries_in(parent);
+    const auto end = std::ranges::mismatch(own, libraries).in1;
+    longest = std::max(longest, static_cast<std::size_t>(end - own.begin()));
+  }
+  if (longest > count)
+    libraries.resize(longest);
+  return libraries;
+}
+
 } // namespace
 
 module_list libraries_in(const module_list& modules) {
@@ -44,11 +78,26 @@ bool allows_branches(const std::optional<sandbox_plan>& sandbox) {
   });
 }
 
-module_list root_modules(const module_list& job, const std::optional<sandbox_plan>& sandbox) {
+module_list root_modules(const module_list& job) {
   auto libraries = libraries_in(job);
-  if (libraries.size() > 1 && allows_branches(sandbox))
+  if (libraries.size() > 1)
     libraries.resize(1);
   return libraries;
+}
+
+module_list choose_parent_modules(const module_list& job, const std::vector<module_list>& idle,
+                                  const std::vector<module_list>& known) {
+  for (const auto* parents : {&idle, &known})
+    if (const auto* parent = largest_fitting_parent(job, *parents))
+      return *parent;
+  return shared_libraries(libraries_in(job), known, 0);
+}
+
+module_list larger_parent_modules(const module_list& job, const module_list& parent,
+                                  const std::vector<module_list>& known) {
+  const auto libraries = libraries_in(job);
+  const auto count = libraries_in(parent).size();
+  return libraries.size() == count ? job : shared_libraries(libraries, known, count);
 }
 
 std::vector<module_list> branches_for(const module_list& job, const module_list& root) {
@@ -95,6 +144,35 @@ module_list with_module_list(const module_list& joined, const module_list& libra
     all.emplace_back();
   }
   return all;
+}
+
+std::size_t imported_count(const module_list& joined, const module_list& libraries) {
+  std::ptrdiff_t longest = 0;
+  for (auto list = joined.begin(); list != joined.end();) {
+    const auto end = std::find(list, joined.end(), "");
+    longest = std::max(longest,
+                       std::mismatch(list, end, libraries.begin(), libraries.end()).first - list);
+    list = end == joined.end() ? end : end + 1;
+  }
+  return static_cast<std::size_t>(longest);
+}
+
+void lost_times::add(const std::string& key, std::int64_t lost_us, std::int64_t now_ms) {
+  constexpr std::size_t sums_max = 1024;
+  if (zero_at_ms_.size() >= sums_max && !zero_at_ms_.contains(key))
+    zero_at_ms_.erase(
+      std::ranges::min_element(zero_at_ms_, {}, [](const auto& sum) { return sum.second; }));
+  auto& zero_at = zero_at_ms_[key];
+  zero_at = std::max(zero_at, now_ms) + lost_us / decay_us_per_ms_;
+}
+
+bool lost_times::take_if_worth_a_parent(const std::string& key, std::int64_t now_ms) {
+  constexpr std::int64_t parent_cost_us = 1'000'000;
+  const auto sum = zero_at_ms_.find(key);
+  if (sum == zero_at_ms_.end() || (sum->second - now_ms) * decay_us_per_ms_ < parent_cost_us)
+    return false;
+  zero_at_ms_.erase(sum);
+  return true;
 }
 
 } // namespace tutti::worker

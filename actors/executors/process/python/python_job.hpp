@@ -50,6 +50,8 @@ struct warm_state {
   std::int64_t parent_bytes = 0;
   /// Of the fork that waits for the next job of its session; 0 if there is none.
   std::int64_t session_bytes = 0;
+  /// The CPU time in which the last job has imported the modules that the parent lacks.
+  std::int64_t import_us = 0;
 };
 
 /// Bounds the age of what a library has read during its import, such as a configuration file.

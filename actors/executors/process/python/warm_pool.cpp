@@ -51,7 +51,7 @@ warm_pool::warm_pool(const runner_options& options, supervisor_pool& supervisors
 }
 
 warm_claim warm_pool::claim(job_spec& spec, const python_job& job) {
-  warm_claim made{.run = job.run, .is_last_of_run = job.is_last_of_run};
+  warm_claim made{.job_modules = job.preload, .run = job.run, .is_last_of_run = job.is_last_of_run};
   if (!spec.warm)
     return made;
   auto& warm = *spec.warm;
@@ -64,7 +64,10 @@ warm_claim warm_pool::claim(job_spec& spec, const python_job& job) {
   if (const auto* waiting = idle_.find_session(made.session))
     warm.parent_modules = waiting->claim.parent_modules;
   else if (warm.parent_modules.empty())
-    warm.parent_modules = root_modules(job.preload, spec.sandbox);
+    warm.parent_modules = allows_branches(spec.sandbox)
+                            ? root_modules(job.preload)
+                            : choose_parent_modules(job.preload, idle_.modules_of(family),
+                                                    recipes_.modules_of(family));
   made.parent_modules = warm.parent_modules;
   made.key = recipe_key(family, warm.parent_modules);
   auto* recipe = recipes_.find(made.key);
@@ -79,23 +82,47 @@ warm_claim warm_pool::claim(job_spec& spec, const python_job& job) {
     recipe->is_transient = false;
   }
   recipe->used_ms = warm_clock_ms();
-  remember_branches(*recipe, job.preload);
+  if (allows_branches(spec.sandbox)) {
+    made.branch = libraries_in(job.preload);
+    remember_branches(*recipe, job.preload);
+  }
   return made;
 }
 
-std::optional<supervisor_process> warm_pool::take(const warm_claim& claim) {
+bool warm_pool::should_wait(const warm_claim& claim,
+                            std::optional<busy_parents::waiting_job>& job) {
+  if (claim.key.empty() || !claim.session.empty())
+    return false;
+  const auto now = warm_clock_ms();
+  if (!job)
+    job = {now, now};
+  std::optional<std::size_t> idle_count;
+  if (const auto* idle = idle_.find_best(claim))
+    idle_count = imported_count(idle->claim.parent_branches, claim.branch);
+  return busy_.should_wait(*job, claim.key, claim.branch, idle_count, now);
+}
+
+std::optional<supervisor_process> warm_pool::take(warm_claim& claim) {
   if (claim.is_last_of_run && idle_.find_session(claim.session) == nullptr)
     idle_.end_sessions_of(claim.run);
   auto parent = claim.key.empty() ? std::nullopt : idle_.take(claim);
+  claim.parent_branches = with_module_list(parent ? parent->claim.parent_branches : module_list{},
+                                           claim.branch);
+  // A session keeps its parent, and a new parent needs longer than a job may wait.
+  if (parent && claim.session.empty())
+    claim.busy_number = busy_.add(claim.key, claim.parent_branches, warm_clock_ms());
   return parent ? std::optional{std::move(parent->process)} : std::nullopt;
 }
 
 void warm_pool::keep(supervisor_process process, const warm_claim& claim, const warm_state& state) {
   add_idle(
     {.process = std::move(process), .claim = claim, .state = state, .used_ms = warm_clock_ms()});
+  if (state.import_us > 0)
+    plan_larger_parent(claim, state.import_us);
 }
 
 void warm_pool::on_job_ended(const warm_claim& claim) {
+  busy_.remove(claim.busy_number);
   if (claim.is_last_of_run)
     idle_.end_sessions_of(claim.run);
   if (auto* recipe = recipes_.find(claim.key); recipe && recipe->saved_ms && !idle_.has(claim.key))
@@ -106,6 +133,7 @@ void warm_pool::add_idle(idle_parent parent) {
   const auto now = warm_clock_ms();
   parent.created_ms = now - parent.state.age_ms;
   if (auto* recipe = recipes_.find(parent.claim.key)) {
+    recipe->is_planned = false;
     recipe->used_ms = parent.used_ms;
     parent.is_transient = recipe->is_transient;
     if (recipe->is_transient) {
@@ -125,6 +153,36 @@ void warm_pool::add_idle(idle_parent parent) {
     if (!excess->is_transient && !idle_.has(excess->claim.key))
       recipes_.remove(excess->claim.key);
   }
+}
+
+void warm_pool::plan_larger_parent(const warm_claim& claim, std::int64_t import_us) {
+  constexpr std::int64_t slow_import_us = 300'000;
+  const auto* smaller = recipes_.find(claim.key);
+  if (smaller == nullptr || allows_branches(smaller->order.sandbox))
+    return;
+  const auto now = warm_clock_ms();
+  auto modules = larger_parent_modules(claim.job_modules, claim.parent_modules,
+                                       recipes_.modules_of(smaller->family));
+  const auto key = recipe_key(smaller->family, modules);
+  if (key == claim.key || (startup_ && key == startup_key_))
+    return;
+  imports_.add(key, import_us, now);
+  if (!imports_.take_if_worth_a_parent(key, now) && import_us < slow_import_us)
+    return;
+  tidy_ms_ = now;
+  // Its parents were busy, so the jobs need one more.
+  if (auto* known = recipes_.find(key)) {
+    known->start_ms = known->used_ms = now;
+    return;
+  }
+  auto& larger = recipes_.add(key, {.family = smaller->family,
+                                    .order = smaller->order,
+                                    .used_ms = now,
+                                    .start_ms = now,
+                                    .is_planned = true,
+                                    .only_run = smaller->only_run,
+                                    .is_transient = smaller->is_transient});
+  larger.order.warm->parent_modules = std::move(modules);
 }
 
 void warm_pool::tidy() {
@@ -171,7 +229,10 @@ void warm_pool::finish_startup() {
   if (const auto* recipe = recipes_.find(startup_key_); recipe && startup.state)
     return add_idle(
       {.process = std::move(startup.process),
-       .claim = {.key = startup_key_, .parent_modules = recipe->order.warm->parent_modules},
+       .claim = {.key = startup_key_,
+                 .parent_modules = recipe->order.warm->parent_modules,
+                 .parent_branches = with_module_list(recipe->order.warm->job_modules,
+                                                     recipe->order.warm->parent_modules)},
        .state = *startup.state,
        .used_ms = recipe->used_ms});
   supervisors_.expect_exit(startup.process.pid);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/executors/process/python/busy_parents.hpp"
 #include "actors/executors/process/python/idle_parents.hpp"
 #include "actors/executors/process/python/parent_recipes.hpp"
 #include "actors/executors/process/python/parent_startup.hpp"
@@ -17,7 +18,10 @@ public:
   /// Completes `spec.warm`. @pre the launcher has made `spec.warm` of `job`, if it starts warm
   warm_claim claim(job_spec& spec, const python_job& job);
 
-  std::optional<supervisor_process> take(const warm_claim& claim);
+  /// Whether `take` is likely to find a better parent in a moment. `job` starts empty.
+  bool should_wait(const warm_claim& claim, std::optional<busy_parents::waiting_job>& job);
+
+  std::optional<supervisor_process> take(warm_claim& claim);
 
   /// Takes back a supervisor that has kept its parent after a job.
   void keep(supervisor_process process, const warm_claim& claim, const warm_state& state);
@@ -34,13 +38,17 @@ public:
 
 private:
   void add_idle(idle_parent parent);
+  void plan_larger_parent(const warm_claim& claim, std::int64_t import_us);
   void start_due_parent();
   void finish_startup();
 
   const runner_options& options_;
   supervisor_pool& supervisors_;
   idle_parents idle_;
+  busy_parents busy_;
   parent_recipes recipes_;
+  /// Of forks whose parent cannot have branches.
+  lost_times imports_{2};
   /// The name of a session depends on secrets, and is written to the disk.
   std::string salt_;
   std::optional<parent_startup> startup_;

@@ -5,10 +5,12 @@ from __future__ import annotations
 import contextlib
 import ctypes
 import importlib.machinery
+import mmap
 import os
 import signal
 import socket
 import sys
+import time
 from collections.abc import Iterator
 from typing import Any, NoReturn
 
@@ -41,6 +43,8 @@ class Template:
         self.inputs = ImportInputs(cold_modules)
         self.generators = Generators()
         self.is_stale = False
+        # A child writes its import time there, and unmaps it before the job runs.
+        self.import_us = mmap.mmap(-1, 8)
         self._cold_command = cold_command
         self._package_paths = package_paths
         self._entry = entry
@@ -151,10 +155,13 @@ class Template:
         sys.path[position:position] = added
         self.generators.reseed()
         if missing := [name for name in modules if name not in sys.modules]:
+            start = time.process_time_ns()
             sys.path[:0] = listed
             import_modules(missing)
             for path in listed:
                 sys.path.remove(path)
+            self.import_us[:] = ((time.process_time_ns() - start) // 1000).to_bytes(8, "little")
+        self.import_us.close()
 
     def _continue(self, session: Session, descriptors: list[int]) -> None:
         directory, keyctl, variables, modules = self._read_job(descriptors[0])

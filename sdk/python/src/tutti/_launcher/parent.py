@@ -11,7 +11,7 @@ Standard input is a packet socket to the supervisor (tools/step/warm_parent.hpp)
     to the parent       end-session, or no-job      the response is `idle`
     to the supervisor   sigterm                     the parent has received SIGTERM while a job runs
     to the supervisor   ended STATUS                the job's main process has ended, but others are left
-    to the supervisor   idle STATUS CPU_US RSS_KB SESSION_BYTES IS_STALE
+    to the supervisor   idle STATUS CPU_US RSS_KB SESSION_BYTES IS_STALE IMPORT_US
                                                     all processes of the job have ended, except the fork of a session
 
 For a graceful job, the supervisor sends SIGTERM only to the first parent, and each forwards it. Only the child reads the
@@ -152,7 +152,9 @@ class _Parent:
             self._release_streams()
         status, cpu_us, rss_kb, session_bytes = self._await_session() or (*self._await_exit(), 0)
         self._has_job = False
-        return b"idle %d %d %d %d %d" % (status, cpu_us, rss_kb, session_bytes, self._template.is_stale)
+        import_us = int.from_bytes(self._template.import_us, "little")
+        self._template.import_us[:] = bytes(8)
+        return b"idle %d %d %d %d %d %d" % (status, cpu_us, rss_kb, session_bytes, self._template.is_stale, import_us)
 
     def _forward(self, descriptors: list[int], fork_bytes: int | None) -> bool:
         if not self._session:
