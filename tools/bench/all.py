@@ -58,6 +58,7 @@ BENCHMARKS = {
     "python-large": script("python.py --large 10000", 80),
     "dynamic-replay": script("dynamic.py replay", 200),
     "dynamic-cost": script("dynamic.py cost", 60),
+    "python-steps": script("python_steps.py", 60),
     "warm": script("warm.py", 240),
     "commands": script("commands.py", 60),
     "metaflow": Benchmark("build/metaflow/bin/python tools/bench/metaflow_foreach.py --bin {bin}", 130, PROGRAMS),

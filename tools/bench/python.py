@@ -43,7 +43,8 @@ SYSTEMS: dict[str, Callable[[Site, list[Workflow], argparse.Namespace], System]]
     "metaflow": lambda site, workflows, _: Metaflow(site, workflows),
 }
 SIZES = {"mixed": 12, "chain": 20, "fan_out": 200}
-MIXED_WARM_UP = 3
+# The CPU time that these must at least need on the mixed workload, relative to Tutti.
+MIXED_GOALS = {"airflow": 15, "prefect": 1.8}
 SERVER_MEMORY_MB_MAX = 300
 
 # The figures for each workload and system.
@@ -53,8 +54,7 @@ Medians = dict[tuple[str, str], dict[str, float]]
 def rounds_of(system: str, workload: str, args: argparse.Namespace) -> dict[int, list[Workflow]]:
     """The workflows that each round starts. Round 0 is the warm-up."""
     if workload == "mixed":
-        mixed = [workloads.mixed(number) for number in range(MIXED_WARM_UP + args.mixed)]
-        return {0: mixed[:MIXED_WARM_UP], 1: mixed[MIXED_WARM_UP:]}
+        return dict(enumerate(workloads.mixed_rounds(args.mixed)))
     workflow = workloads.chain(args.chain) if workload == "chain" else workloads.fan_out(args.fan_out)
     # Metaflow keeps no process between runs, so it needs no warm-up. One of its rounds takes minutes.
     return {number: [workflow] for number in ([1] if system == "metaflow" else range(args.rounds + 1))}
@@ -80,6 +80,7 @@ def measure_system(name: str, args: argparse.Namespace) -> Medians:
                 if number > 0:
                     results.append(figures)
             medians[workload, name] = {key: round(statistics.median(one[key] for one in results), 3) for key in results[0]}
+        report(system=name, round="total", wall_s=round(time.monotonic() - start, 1), cpu_s=round(descendants_cpu_seconds() - cpu, 1))
     return medians
 
 
@@ -93,7 +94,8 @@ def report_medians(medians: Medians) -> None:
     rows = [header, ["---"] * len(header)]
     for (workload, system), figures in sorted(medians.items(), key=lambda item: item[0][0]):
         ratios = {f"cpu_relative_to_{name.replace('-', '_')}": round(figures["cpu_s"] / medians[workload, name]["cpu_s"], 2) for name in baselines}
-        report(system=system, workload=workload, round="median", **figures, **ratios)
+        goal = {"goal": MIXED_GOALS[system]} if workload == "mixed" and system in MIXED_GOALS and "tutti" in baselines else {}
+        report(system=system, workload=workload, round="median", **figures, **ratios, **goal)
         rows.append([workload, system, f"{figures['wall_s']:.2f}", f"{figures['cpu_s']:.2f}", f"{figures['memory_mb']:.0f}",
                      *map(str, ratios.values())])
     print("".join(f"\n| {' | '.join(row)} |" for row in rows), file=sys.stderr)

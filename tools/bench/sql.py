@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""The CPU time of a warm `Sql` step on PostgreSQL, SQLite and DuckDB: a query, and an INSERT.
+"""The CPU time of a warm `Sql` step on PostgreSQL, SQLite and DuckDB: a query, and an INSERT. Also that of a `Copy` of one row.
 
     tools/bench/sql.py [--bin build/release/bin] [--steps 100] [--databases postgresql sqlite duckdb]
 
 It counts the server, the supervisors and the steps' processes, but not PostgreSQL. It needs `tools/dev/setup --tests`, and runs with
-build/data/bin/python. The exit code is 1 if a step on PostgreSQL costs 30 ms or more.
+build/data/bin/python. The exit code is 1 if a `Sql` step on PostgreSQL costs 30 ms or more.
 """
 
 import argparse
@@ -23,6 +23,7 @@ PYTHON = ROOT / "build/data/bin/python"
 CPU_MS_MAX = 30
 DATABASES = ("postgresql", "sqlite", "duckdb")
 QUERIES = {"query": "select n from numbers where n = :n limit 1", "insert": "insert into numbers values (:n)"}
+COPY = "copy"
 
 
 def tree_cpu_seconds(root: int) -> float:
@@ -46,14 +47,17 @@ def tree_cpu_seconds(root: int) -> float:
 
 def definition(name: str, connection: str, query: str, steps: int) -> str:
     job = {"id": "work", "sql": {"connection": connection, "query": query}}
+    if name == COPY:
+        job = {"id": "work", "copy": {"from": job["sql"], "to": {"path": "numbers.csv"}}}
     loop = {"id": "each", "concurrency": 1, "loop_params": {"n": list(range(steps))}, "jobs": [{"job": job}]}
     return "workflow: " + json.dumps({"id": name, "owner": "bench", "jobs": [{"foreach": loop}]})
 
 
 def measure(node: Any, connection: str, workload: str, steps: int) -> float:
     """The first run builds the environment and starts the warm parent."""
-    node.run(definition(workload, connection, QUERIES[workload], 3))
-    node.push(definition(workload, connection, QUERIES[workload], steps))
+    query = QUERIES["query" if workload == COPY else workload]
+    node.run(definition(workload, connection, query, 3))
+    node.push(definition(workload, connection, query, steps))
     cpu, start = tree_cpu_seconds(node.process.pid), time.monotonic()
     node.tutti("run", workload)
     cpu_ms = round((tree_cpu_seconds(node.process.pid) - cpu) * 1000 / steps, 1)
@@ -85,6 +89,7 @@ def main() -> int:
         for kind in arguments.databases:
             node.run(definition("create", kind, "create table numbers (n integer)", 1))
             figures[kind] = max(measure(node, kind, workload, arguments.steps) for workload in ("insert", "query"))
+            measure(node, kind, COPY, arguments.steps)
     return int(figures.get("postgresql", 0) >= CPU_MS_MAX)
 
 

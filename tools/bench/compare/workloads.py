@@ -105,6 +105,12 @@ def mixed(number: int) -> Workflow:
     return Workflow(f"mixed_{number}", [Call(LOAD, str(number)), *shapes[number % len(shapes)]])
 
 
+def mixed_rounds(count: int) -> tuple[list[Workflow], list[Workflow]]:
+    """Three workflows for a warm-up, and `count` others."""
+    workflows = [mixed(number) for number in range(3 + count)]
+    return workflows[:3], workflows[3:]
+
+
 def expected_results(workflows: list[Workflow], python: pathlib.Path) -> dict[str, int]:
     """Calls the functions without decorators."""
     program = "".join(f"{workflow.source(PLAIN_PYTHON)}print({workflow.name}())\n" for workflow in workflows)
