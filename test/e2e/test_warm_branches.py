@@ -2,7 +2,8 @@
 
 import pytest
 from harness import ROOT, eventually
-from python_harness import MODES, NUMBERS, SECRETS, Run, bundle, call, code, is_running, sandboxed, server  # noqa: F401
+from isolation_harness import definition, need_cgroup
+from python_harness import MODES, NUMBERS, SECRETS, Run, bundle, call, code, is_running, metric, sandboxed, server  # noqa: F401
 
 # ruff: noqa: F811
 
@@ -88,3 +89,20 @@ def test_a_series_of_jobs_gets_a_branch_with_its_standard_modules(node, call):
     run = Run(node, *[call("echo", python={"preload": ["series", "colorsys"]})] * 9, call("echo", python={"preload": ["series"]})).wait()
     assert run.shown(0)["parent"] == run.shown(9)["parent"] != run.shown(7)["parent"] == run.shown(8)["parent"]
     assert not run.shown(9)["preloaded"]
+
+
+def test_without_branches_a_job_shares_a_smaller_parent_until_its_own_has_started(sandboxed, call, code):
+    need_cgroup("pids")
+    names = libraries(code, "", "import os, time\nPID, real = os.getpid(), time.process_time_ns\ntime.process_time_ns = lambda: real() + 10**9")
+    job = call("evaluate", {"expression": f"sys.modules['{names[1]}'].PID == os.getppid()"}, {"preload": names}, sandbox={"pids": 50})
+    before = metric(sandboxed, "tutti_warm_interpreters")
+    assert not Run(sandboxed, call("echo", python={"preload": names[:1]}, sandbox={"pids": 50}), job).wait().shown(1)["value"]
+    eventually(lambda: metric(sandboxed, "tutti_warm_interpreters") == before + 2)
+    assert Run(sandboxed, job).wait().shown()["value"]
+
+
+def test_steps_that_wait_for_a_busy_parent_still_run_in_parallel(node, call, tmp_path):
+    meet = f"pathlib.Path('{tmp_path}', str(os.getpid())).touch()\nwhile len(os.listdir('{tmp_path}')) < 2:\n    time.sleep(0.02)"
+    Run(node, call("echo", python=IN_BRANCH)).wait()
+    jobs = [{"job": {"id": name, **call("evaluate", {"statements": meet}, IN_BRANCH, failure_mode="FAIL_IMMEDIATELY")}} for name in "ab"]
+    node.run(definition("meeting", jobs, "ana"))
