@@ -81,6 +81,9 @@ std::vector<std::string_view> keys_in(const boost::json::object& properties) {
 std::string_view replacement_of(std::string_view key, std::optional<model::step_kind> kind) {
   if (key == "workflow_params" || key == "job_params" || key == "parameters")
     return "params";
+  // As a parameter, it would let the step run on any node.
+  if (key == "labels" && kind == model::step_kind::step)
+    return "node_labels";
   for (const auto& known : kind ? keys_of(*kind) : workflow_keys())
     if (known.name == key)
       return known.same_as;

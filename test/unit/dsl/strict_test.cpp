@@ -117,6 +117,8 @@ TEST_CASE("an unknown key of the strict format comes with a suggestion") {
         == "line 5, column 3: workflow.timout: unknown key \"timout\"; did you mean \"timeout\"?");
   CHECK(is_rejected_with(strict_keys("region: eu"), "parameters belong under \"params\""));
   CHECK(is_rejected_with(strict_keys("workflow_params: {a: 1}"), "write \"params\""));
+  CHECK(is_rejected_with(strict_jobs("- job: {id: a, type: shell, script: x, labels: [gpu]}"),
+                         "write \"node_labels\""));
   CHECK(is_rejected_with(strict_keys("on_failure: {mail: a@example.com, cc: b@example.com}"),
                          "unknown key \"cc\""));
   CHECK(is_rejected_with(strict_keys("params: {n: {type: LONG, value: 5, validatr: param > 3}}"),
