@@ -63,6 +63,17 @@ status check_s3_connection(const config::s3_location& target, const config::node
     "of backup-to or blob-store, or omit them to use the s3-* options");
 }
 
+/// A location without settings gets those that the options have for its bucket.
+std::string with_bucket_settings(const std::string& location, const config::node_options& options) {
+  const auto target = config::parse_s3_location(location, options);
+  if (target && location.find('?') == std::string::npos)
+    for (const auto& url : {options.backup_to, options.blob_store})
+      if (const auto known = config::parse_s3_location(url, options);
+          known && known->bucket == target->bucket)
+        return location + url.substr(config::without_s3_settings(url).size());
+  return location;
+}
+
 status check_outside_blob_store(const std::string& location, const std::string& store) {
   if (location == store)
     return bad_request(
@@ -129,13 +140,8 @@ backup_service::~backup_service() {
 result<std::shared_ptr<archive>>
 backup_service::open_location(const config::node_options& options, const std::string& location,
                               std::chrono::milliseconds retry_period) {
-  // Lists and messages show a location without its settings.
-  const auto is_configured
-    = location.empty() || location == options.backup_to
-      || (config::is_s3_url(location)
-          && trimmed(location, "/")
-               == trimmed(config::without_s3_settings(options.backup_to), "/"));
-  const auto& chosen = is_configured ? options.backup_to : location;
+  const auto chosen = location.empty() ? options.backup_to
+                                       : with_bucket_settings(location, options);
   if (chosen.empty())
     return bad_request("no backup location is named, and the node has no option backup-to");
   const auto target = TUTTI_TRY(s3_location_or_none(chosen, options));

@@ -157,10 +157,16 @@ void continuous_backup::replace_chain() {
   const std::chrono::milliseconds interval{options_.backup_interval_ms};
   // A restore drill must not write to the location that it was restored from.
   const auto paused = is_paused(node_);
-  if (!paused || *paused) {
+  {
+    constexpr auto paused_notice = "backups start after 'tutti cluster resume'";
     const std::lock_guard guard{lock_};
-    last_error_ = paused ? "backups start after 'tutti cluster resume'" : paused.error().message;
-    return;
+    if (!paused || *paused) {
+      last_error_ = paused ? paused_notice : paused.error().message;
+      return;
+    }
+    // The first backup can take hours, and does not count as failing meanwhile.
+    if (last_error_ == paused_notice)
+      last_error_.clear();
   }
   // The old chain keeps getting backups while the bases of the new one are copied.
   const auto is_starting = std::make_shared<bool>(true);

@@ -135,7 +135,8 @@ std::string resume_instructions(const std::string& data) {
          "  2. Start it with its usual options: tuttid --data "
          + shell_word(data)
          + "\n"
-           "     For a cluster, add --listen and join the other nodes with empty directories.\n"
+           "     For a cluster, use --listen without --join. The others join with empty "
+           "directories.\n"
            "  3. Run: tutti cluster resume\n"
            "     With --dry-run, it only lists what will fire or repeat.\n";
 }
