@@ -41,9 +41,7 @@ void add_full_disk(boost::json::array& out, cluster::node_no member, const std::
 
 void add_unusable_store(boost::json::array& out, cluster::node_no member) {
   add_problem(out, "blob_store", fmt::format("node {}", member),
-              "the node cannot use the blob store; check its option blob-store, its credentials "
-              "and its network",
-              "tutti node");
+              "the node cannot use the blob store; its log has the cause", "tutti node");
 }
 
 std::int64_t number_or_zero(const boost::json::object& from, std::string_view name) {
@@ -67,11 +65,9 @@ boost::json::array platform_problems::current() {
   for (const auto& expiry : checkup_.expiring(seen))
     add_problem(found, "expiry", expiry.subject, expiry.message + "; " + expiry.remedy,
                 "tutti doctor");
-  if (const auto rejection = node_.blob_store().rejection())
-    add_problem(found, "blob_store", fmt::format("node {}", node_.id()), rejection->message,
+  if (const auto problem = node_.blob_store().problem())
+    add_problem(found, "blob_store", fmt::format("node {}", node_.id()), problem->message,
                 "tutti node");
-  else if (node_.blob_store().is_unusable())
-    add_unusable_store(found, node_.id());
   for (const auto& problem : node_.settings().problems())
     add_problem(found, "setting", problem.name, problem.message, problem.command);
   add_backup(found);

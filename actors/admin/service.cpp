@@ -326,7 +326,7 @@ private:
       http::add_metrics_route(to, [this] { return scrape(); });
       add_settings_routes(to, *node_);
       backup::add_backup_routes(to, *backups_);
-      doctor::add_doctor_routes(to, *node_, *checkup_);
+      doctor::add_doctor_routes(to, *node_, *checkup_, *problems_);
     });
     deps.now = deps.rows.now = wall_ms;
     deps.make_uuid = [] {

@@ -10,7 +10,7 @@ import pytest
 from backup_harness import back_up, backup_after, offline, restore
 from blob_harness import MIB, Blobs, content, digest, new_instance
 from executor_harness import Executor, executor_port, make_token
-from harness import PATIENCE
+from harness import PATIENCE, eventually
 from minio_harness import Minio
 from s3_harness import S3Proxy, error_document
 
@@ -61,6 +61,7 @@ def test_the_blob_store_and_the_backups_have_their_own_settings(start_node, mini
         backup_after(node, 0)
         Blobs(node, new_instance(node, "orders")).store(LARGE)
         back_up(node, "s3://offsite/saved/")
+        back_up(node, "s3://offsite/yearly")
         assert b"is the blob store" in node.call("POST", "/backups", {"to": "s3://tutti/own"}).body
         assert b"cannot set identity-endpoint" in node.call("POST", "/backups", {"to": f"s3://tutti/a?identity=container&identity-endpoint={s3.url}"}).body
         for setting in (f"endpoint={other.url}", f"credentials-file={tmp_path}/keys", f"ca-file={tmp_path}/keys"):
@@ -155,3 +156,13 @@ def test_a_file_is_read_in_parallel_and_checked(start_node, minio, s3, tmp_path,
     s3.rule = lambda sent: sent.headers.get("Range", "").startswith("bytes=0-") and (206, s3.forward(sent)[2][::-1])
     failed = node.tutti("run", "files", code=1)
     assert "digest" in failed.stdout + failed.stderr
+
+
+def test_the_doctor_reports_a_missing_bucket_before_a_step_needs_it(start_node, minio, s3):
+    def failures():
+        return {one["subject"]: "NoSuchBucket" in one["message"] for one in node.get("/cluster/doctor")["findings"] if one["check"] == "storage"}
+
+    node = start_node("--shards", 1, "--blob-store", "s3://late/live", "--backup-to", "s3://late/saved", "--backup-interval", "1s", *s3.access)
+    eventually(lambda: failures() == {"node 1": True, "continuous backup": True})
+    minio.make_bucket("late")
+    eventually(lambda: not failures())

@@ -134,8 +134,8 @@ void check_executor_tokens(const stored_credentials& stored, std::vector<finding
 }
 
 status check_names(const std::vector<std::string>& names) {
-  std::vector<std::string_view> known{"expiry", "unchecked",      "replicas",
-                                      "ca",     "executor-token", "settings"};
+  std::vector<std::string_view> known{"expiry",         "unchecked", "replicas", "ca",
+                                      "executor-token", "settings",  "storage"};
   for (const auto& rule : config::safety_rules())
     known.push_back(rule.option);
   for (const auto& name : names)
@@ -204,6 +204,7 @@ result<std::vector<finding>> diagnose(const cluster_facts& facts,
   for (const auto& [node, report] : facts.reports)
     expiries.insert(expiries.end(), report.expiries.begin(), report.expiries.end());
   auto out = expiry_findings(std::move(expiries), now);
+  out.insert(out.end(), facts.storage.begin(), facts.storage.end());
   check_members(facts, out);
   check_authorities(facts, out);
   out.insert(out.end(), facts.settings.begin(), facts.settings.end());

@@ -53,6 +53,7 @@ struct cluster_facts {
   std::vector<cluster::node_record> members{}; ///< empty on a single node
   std::optional<stored_credentials> stored{};  ///< none if they cannot be read
   std::vector<finding> settings{};
+  std::vector<finding> storage{}; ///< the backup or a blob store is configured, but fails
 };
 
 /// A chain ends with the first of its certificates, and a bundle of CAs with the last.

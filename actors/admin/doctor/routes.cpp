@@ -15,11 +15,27 @@ using engine::views::json_result;
 constexpr std::int64_t overlap_default_s = 900;
 constexpr std::int64_t overlap_max_s = std::int64_t{90} * 86'400;
 
-json_result handle_report(checkup& checks, const http::request& request) {
+std::vector<finding> storage_findings(const boost::json::array& problems) {
+  std::vector<finding> out;
+  for (const auto& problem : problems) {
+    const auto text = [&](const char* name) { return std::string{problem.at(name).as_string()}; };
+    if (text("kind") == "backup" || text("kind") == "blob_store")
+      out.push_back({"storage", text("subject"), text("message"),
+                     text("kind") == "backup"
+                       ? "see 'tutti backup status', and check --backup-to"
+                       : "check --blob-store, its credentials and the network"});
+  }
+  return out;
+}
+
+json_result handle_report(checkup& checks, actors::platform_problems& problems,
+                          const http::request& request) {
   http::filter_reader read{request, 0};
   const auto ignored = read.words("ignore");
   TUTTI_TRY(read.check());
-  auto findings = TUTTI_TRY(diagnose(checks.collect(), ignored, actors::wall_ms()));
+  auto facts = checks.collect();
+  facts.storage = storage_findings(problems.current());
+  auto findings = TUTTI_TRY(diagnose(facts, ignored, actors::wall_ms()));
   return boost::json::value(response_json(http::doctor_response{std::move(findings)}));
 }
 
@@ -42,13 +58,14 @@ json_result handle_rotation(actors::node& node, const http::request& request) {
 
 } // namespace
 
-void add_doctor_routes(http::route_table& table, actors::node& node, checkup& checks) {
+void add_doctor_routes(http::route_table& table, actors::node& node, checkup& checks,
+                       actors::platform_problems& problems) {
   using http::request;
   using http::responder;
   using http::needs::admin_cluster;
   table.add(admin_cluster,
-            {"GET", "/api/v3/cluster/doctor", [&checks](const request& in, const responder& out) {
-               http::reply(out, handle_report(checks, in));
+            {"GET", "/api/v3/cluster/doctor", [&](const request& in, const responder& out) {
+               http::reply(out, handle_report(checks, problems, in));
              }});
   table.add(admin_cluster,
             {"GET", "/api/v3/cluster/ca", [&node](const request&, const responder& out) {

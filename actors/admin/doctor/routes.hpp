@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/admin/doctor/checkup.hpp"
+#include "actors/admin/platform_problems.hpp"
 
 namespace tutti::http {
 
@@ -10,7 +11,8 @@ class route_table;
 
 namespace tutti::doctor {
 
-/// The report, and the rotation of the CAs. Both objects outlive all requests.
-void add_doctor_routes(http::route_table& table, actors::node& node, checkup& checks);
+/// The report, and the rotation of the CAs. The objects outlive all requests.
+void add_doctor_routes(http::route_table& table, actors::node& node, checkup& checks,
+                       actors::platform_problems& problems);
 
 } // namespace tutti::doctor

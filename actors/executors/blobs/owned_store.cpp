@@ -65,6 +65,8 @@ status owned_store::verify() {
   const auto is_marked = check_owner();
   last_check_ = is_marked ? status{unit{}} : is_marked.error();
   ++finished_checks_;
+  if (last_check_ && *is_marked)
+    static_cast<void>(record_health(last_check_));
   if (last_check_) {
     const std::lock_guard rejection_guard{rejection_lock_};
     rejection_.reset();
@@ -80,7 +82,7 @@ result<bool> owned_store::check_owner() {
   // Before the marker is read: a claim that is marked then proves that the marker was there.
   const auto stored = TUTTI_TRY(deps_.records->get(store_claim_table, store_claim_key));
   const auto claim = TUTTI_TRY(stored ? model::decode<store_claim>(stored->value) : store_claim{});
-  const auto marker = TUTTI_TRY(store_->read_marker());
+  const auto marker = TUTTI_TRY(record_if_failed(store_->read_marker()));
   const auto id = TUTTI_TRY(actors::cluster_id(*deps_.records, deps_.make_uuid()));
   const auto owner = owner_in_marker(marker);
   if (owner == id)
@@ -105,7 +107,7 @@ result<bool> owned_store::check_owner() {
   // Members usually start together, and find each other's claim for the same location.
   if (!claimed)
     return claimed.error().code == ec::conflict ? check_owner() : claimed.error();
-  const auto ok = store_->write_marker(id + '\n');
+  const auto ok = record_if_failed(store_->write_marker(id + '\n'));
   return ok ? finish_claim() : ok.error();
 }
 
@@ -159,6 +161,11 @@ std::optional<error> owned_store::rejection() const {
   return rejection_;
 }
 
+std::optional<error> owned_store::problem() const {
+  const std::lock_guard guard{rejection_lock_};
+  return rejection_ || !is_failing_ ? rejection_ : last_failure_;
+}
+
 template <class T>
 result<T> owned_store::record_health(result<T> outcome) {
   if (outcome || outcome.error().code == ec::not_found) {
@@ -168,9 +175,20 @@ result<T> owned_store::record_health(result<T> outcome) {
   }
   const auto now_ms = deps_.now_ms();
   next_probe_ms_ = now_ms + store_probe_delay_ms;
-  if (std::int64_t first_ms = 0; !first_failure_ms_.compare_exchange_strong(first_ms, now_ms))
-    is_failing_ = now_ms - first_ms >= store_failing_after_ms;
+  if (std::int64_t first_ms = 0; first_failure_ms_.compare_exchange_strong(first_ms, now_ms)
+                                 || now_ms - first_ms < store_failing_after_ms)
+    return outcome;
+  const std::lock_guard guard{rejection_lock_};
+  last_failure_ = outcome.error();
+  if (!is_failing_.exchange(true))
+    log::warning("blob-store-failing", {{"why", outcome.error().message}});
   return outcome;
+}
+
+/// Reading the marker must not hide that it cannot be written.
+template <class T>
+result<T> owned_store::record_if_failed(result<T> outcome) {
+  return outcome ? outcome : record_health(outcome);
 }
 
 void owned_store::probe_after_failure() {

@@ -34,8 +34,8 @@ public:
   /// Why the store is known not to be that of this cluster. It does not block.
   std::optional<error> rejection() const;
 
-  /// Whether its requests have only failed for several seconds. It does not block.
-  bool is_failing() const { return is_failing_; }
+  /// The rejection, or the error of requests that have only failed for seconds. It does not block.
+  std::optional<error> problem() const;
 
   /// Sends a request if the last one has failed, since a node that is avoided gets no others.
   void probe_after_failure();
@@ -65,6 +65,9 @@ private:
   template <class T>
   result<T> record_health(result<T> outcome);
 
+  template <class T>
+  result<T> record_if_failed(result<T> outcome);
+
   std::unique_ptr<markable_store> store_;
   owner_deps deps_;
   std::atomic<bool> is_verified_{false};
@@ -77,6 +80,7 @@ private:
   std::int64_t next_sample_ms_ = 0;
   mutable std::mutex rejection_lock_;
   std::optional<error> rejection_;
+  std::optional<error> last_failure_; ///< under the same lock
 };
 
 /// The ID in the content of a marker, which an operator may have written with an editor.

@@ -163,8 +163,8 @@ std::optional<error> blob_part::rejection() const {
   return store_ ? store_->rejection() : std::nullopt;
 }
 
-bool blob_part::is_unusable() const {
-  return store_ && (store_->is_failing() || store_->rejection());
+std::optional<error> blob_part::problem() const {
+  return store_ ? store_->problem() : std::nullopt;
 }
 
 blob_part::~blob_part() {
@@ -268,7 +268,6 @@ background_task::time_point blob_part::step(background_task::time_point now) {
 }
 
 void blob_part::collect() {
-  // It logs a rejection, and whoever uses the store reports the other failures.
   if (store_ && store_->verify())
     store_->probe_after_failure();
   service_->discard_abandoned();

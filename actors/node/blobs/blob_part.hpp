@@ -52,7 +52,10 @@ public:
   std::optional<error> rejection() const;
 
   /// Whether the store is rejected, or keeps failing the requests of this node.
-  bool is_unusable() const;
+  bool is_unusable() const { return problem().has_value(); }
+
+  /// Why it is unusable.
+  std::optional<error> problem() const;
 
   /// The sums over the shards that this node leads.
   engine::blob_totals totals() const;
