@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """The server's CPU time for the main lists, in ms, as projects of 1,000 workflows are added.
 
-Each ratio compares with the first size.
+Each ratio compares with the first size. A seek reads every level of the store, and their number varies during the load, so each list is
+measured again after a compaction.
 
     tools/bench/lists.py --bin build/release/bin --projects 5 500
 """
@@ -28,7 +29,7 @@ LISTS = ["workflows", "workflows?production=true", "workflows?q=m50.load_77", "w
 def call(node: nodes.Node, token: str, path: str, body: object = None) -> Any:
     link = http.client.HTTPConnection(node.address, timeout=120)
     try:
-        link.request("POST" if body else "GET", f"/api/v3/{path}", json.dumps(body) if body else None,
+        link.request("POST" if body is not None else "GET", f"/api/v3/{path}", json.dumps(body) if body else None,
                      {"Authorization": f"Bearer {token}", "Content-Type": "application/json"})
         response = link.getresponse()
         if response.status != 200:
@@ -56,9 +57,24 @@ def cpu_ms(node: nodes.Node, token: str, path: str) -> float:
     return round(1000 * min(times), 2)
 
 
+def compact(node: nodes.Node, token: str) -> None:
+    task = call(node, token, "shell/compact", {})
+    while "cursor" in task:
+        task = call(node, token, f"shell/compact?cursor={task['cursor']}")
+
+
 def measure(node: nodes.Node, admin: str, sizes: list[int]) -> None:
     member = call(node, admin, "tokens", {"user": "eve", "purpose": "bench"})["token"]
-    first_ms: dict[tuple[str, str], float] = {}
+    first_ms: dict[tuple[str, str, str], float] = {}
+
+    def report(workflows: int, store: str) -> None:
+        for path in LISTS:
+            line: dict[str, object] = {"workflows": workflows, "store": store, "list": path}
+            for caller, token in (("admin", admin), ("member", member)):
+                spent = cpu_ms(node, token, path)
+                line |= {f"{caller}_ms": spent, f"{caller}_ratio": round(spent / first_ms.setdefault((store, caller, path), spent), 1)}
+            print(json.dumps(line), flush=True)
+
     for number in range(max(sizes)):
         project = f"team{(50 + 37 * number) % 1000}"
         call(node, admin, "projects", {"name": project})
@@ -66,12 +82,10 @@ def measure(node: nodes.Node, admin: str, sizes: list[int]) -> None:
             list(pool.map(functools.partial(add_workflow, node, admin, project), range(PROJECT_SIZE)))
         if number == 0:
             call(node, admin, "grants", {"subject": "eve", "role": "view", "scope": f"project:{project}"})
-        for path in LISTS if number + 1 in sizes else []:
-            line: dict[str, object] = {"workflows": (number + 1) * PROJECT_SIZE, "list": path}
-            for caller, token in (("admin", admin), ("member", member)):
-                spent = cpu_ms(node, token, path)
-                line |= {f"{caller}_ms": spent, f"{caller}_ratio": round(spent / first_ms.setdefault((caller, path), spent), 1)}
-            print(json.dumps(line), flush=True)
+        if number + 1 in sizes:
+            report((number + 1) * PROJECT_SIZE, "loaded")
+            compact(node, admin)
+            report((number + 1) * PROJECT_SIZE, "compacted")
 
 
 def main() -> None:
