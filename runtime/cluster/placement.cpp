@@ -485,7 +485,9 @@ std::size_t kept_voters(const std::vector<node_view>& nodes, const placement_rul
 
 std::vector<move> plan_moves(const std::vector<node_view>& nodes,
                              const std::vector<shard_view>& shards, const placement_rules& rules) {
-  return planner{nodes, shards, rules}.plan();
+  auto scattered = shards;
+  std::ranges::sort(scattered, {}, [](const shard_view& x) { return placement_order(x.shard); });
+  return planner{nodes, scattered, rules}.plan();
 }
 
 } // namespace tutti::cluster

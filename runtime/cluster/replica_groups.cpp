@@ -174,13 +174,14 @@ std::map<shard_no, std::uint64_t> assign_shards(const std::vector<node_view>& no
   if (quotas.size() < 2)
     return {};
   // Best matches first. A move toward the result improves its match and no other one.
-  std::vector<std::tuple<std::ptrdiff_t, shard_no, std::uint64_t>> matches;
+  std::vector<std::tuple<std::ptrdiff_t, shard_no, shard_no, std::uint64_t>> matches;
   for (const auto* shard : shards)
     for (const auto& [group, quota] : quotas)
-      matches.emplace_back(-replicas_in(groups.at(group), *shard), shard->shard, group);
+      matches.emplace_back(-replicas_in(groups.at(group), *shard), placement_order(shard->shard),
+                           shard->shard, group);
   std::sort(matches.begin(), matches.end());
   std::map<shard_no, std::uint64_t> out;
-  for (const auto& [rank, shard, group] : matches)
+  for (const auto& [rank, order, shard, group] : matches)
     if (quotas[group] > 0 && out.emplace(shard, group).second)
       --quotas[group];
   return out;

@@ -11,6 +11,13 @@
 /// failures in different groups never add up. Nodes that are leaving are ignored throughout.
 namespace tutti::cluster {
 
+/// Shards are placed in the order of this number, shard 0 first. The parts of a loop are in
+/// consecutive shards, so no node or group may get a range of shards. Any section of this order is
+/// spread evenly over all shards, because the factor is 2^16 divided by the golden ratio.
+constexpr shard_no placement_order(shard_no shard) {
+  return static_cast<shard_no>(shard * 40'503U);
+}
+
 /// The most replicas of one shard that a zone must hold: 1 if there are enough zones. A node
 /// without a zone counts as a zone of its own.
 std::size_t zone_limit(const std::vector<node_view>& nodes, std::size_t replicas);

@@ -583,6 +583,19 @@ std::size_t most_in_one_zone(world& w, const shard_view& shard) {
 
 } // namespace
 
+TEST_CASE("no member leads most of the consecutive shards of a loop with 1,000 iterations") {
+  constexpr std::size_t loop_parts = 16;
+  for (const auto& [zones, most] : {std::pair{"abc", 8}, {"abcabcabc", 4}}) {
+    world w{0, 64};
+    grow(w, zones);
+    for (std::size_t first = 0; first < w.parts.size(); ++first) {
+      std::map<node_no, int> led;
+      for (auto shard = first; shard < first + loop_parts; ++shard)
+        REQUIRE(++led[w.parts[shard % w.parts.size()].leader] <= most);
+    }
+  }
+}
+
 TEST_CASE("in whatever order nodes join, no zone holds a majority, and shards stay in a group") {
   for (std::uint64_t seed = 1; seed <= 30; ++seed) {
     std::mt19937_64 random{seed};
