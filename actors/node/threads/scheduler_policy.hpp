@@ -11,29 +11,46 @@
 #include <deque>
 #include <mutex>
 #include <thread>
+#include <vector>
 
 namespace tutti::actors {
 
-/// How CAF's workers share the actors that have mail: one queue, and sleep while it is empty. CAF's
-/// work stealing polls while idle, and its work sharing wakes another thread for every actor.
+/// How CAF's workers share the actors that have mail. They sleep while there are none. CAF's work
+/// stealing polls while idle, and its work sharing wakes another thread for every actor.
 ///
-/// Here a worker that readies the only waiting actor wakes nobody, since it takes that one next. So
-/// keeper and entity talk on one thread. An actor must therefore never block on one that it has
-/// just sent to.
+/// A worker first runs the actors that it has readied itself. A shard thus completes the messages
+/// of a batch before the next shard starts, and need not store them as pending rows. An actor that
+/// gets mail by `anon_send` waits in the shared queue instead, where it collects more mail.
+///
+/// A worker that readies only one actor wakes nobody, since it takes that one next. An actor must
+/// therefore never block on one that it has just sent to.
 class scheduler_policy : public caf::policy::unprofiled {
 public:
+  /// A longer chain of actors that ready each other continues behind those that wait. A short run
+  /// needs six turns of its keeper and its entities.
+  static constexpr int depth_max = 8;
+
+  struct turn {
+    caf::resumable* job = nullptr;
+    int depth = 0;
+  };
+
+  /// Guarded by the coordinator's lock.
+  struct worker_data {
+    explicit worker_data(caf::scheduler::abstract_coordinator* /*of*/) {}
+
+    std::thread::id thread;
+    std::deque<turn> queue;
+    int depth = 0; ///< of the running actor
+  };
+
   struct coordinator_data {
     explicit coordinator_data(caf::scheduler::abstract_coordinator* /*of*/) {}
 
     std::mutex lock;
     std::condition_variable filled;
-    std::deque<caf::resumable*> queue;
-  };
-
-  struct worker_data {
-    explicit worker_data(caf::scheduler::abstract_coordinator* /*of*/) {}
-
-    std::thread::id thread; ///< guarded by the coordinator's lock
+    std::deque<turn> queue;
+    std::vector<worker_data*> workers;
   };
 
   template <class Coordinator>
@@ -54,12 +71,19 @@ public:
   template <class Worker>
   caf::resumable* dequeue(Worker* self) {
     auto& shared = self->parent()->data();
+    auto& own = self->data();
     std::unique_lock guard{shared.lock};
-    self->data().thread = std::this_thread::get_id();
-    shared.filled.wait(guard, [&] { return !shared.queue.empty(); });
-    auto* job = shared.queue.front();
-    shared.queue.pop_front();
-    return job;
+    if (own.thread == std::thread::id{}) {
+      own.thread = std::this_thread::get_id();
+      shared.workers.push_back(&own);
+    }
+    auto* queue = own.queue.empty() ? filled_queue(shared) : &own.queue;
+    for (; !queue; queue = filled_queue(shared))
+      shared.filled.wait(guard);
+    const auto next = queue->front();
+    queue->pop_front();
+    own.depth = next.depth;
+    return next.job;
   }
 
   template <class Worker, class Visitor>
@@ -70,9 +94,9 @@ public:
   void foreach_central_resumable(Coordinator* self, Visitor visit) {
     auto& shared = self->data();
     std::unique_lock guard{shared.lock};
-    while (!shared.queue.empty()) {
-      auto* job = shared.queue.front();
-      shared.queue.pop_front();
+    while (auto* queue = filled_queue(shared)) {
+      auto* job = queue->front().job;
+      queue->pop_front();
       guard.unlock();
       visit(job);
       guard.lock();
@@ -80,12 +104,24 @@ public:
   }
 
 private:
+  static std::deque<turn>* filled_queue(coordinator_data& shared) {
+    if (!shared.queue.empty())
+      return &shared.queue;
+    for (auto* worker : shared.workers)
+      if (!worker->queue.empty())
+        return &worker->queue;
+    return nullptr;
+  }
+
   /// An actor keeps its last worker as its context, so `by` need not be the calling thread.
-  static void push(coordinator_data& shared, const worker_data* by, caf::resumable* job) {
+  static void push(coordinator_data& shared, worker_data* by, caf::resumable* job) {
     std::unique_lock guard{shared.lock};
-    const auto takes_it_next = by != nullptr && by->thread == std::this_thread::get_id()
-                               && shared.queue.empty();
-    shared.queue.push_back(job);
+    const auto is_own = by != nullptr && by->thread == std::this_thread::get_id();
+    const auto takes_it_next = is_own && by->queue.empty() && shared.queue.empty();
+    if (is_own && by->depth < depth_max)
+      by->queue.push_back({job, by->depth + 1});
+    else
+      shared.queue.push_back({job, 0});
     guard.unlock();
     if (!takes_it_next)
       shared.filled.notify_one();

@@ -1,6 +1,8 @@
-#include "actors/shard/journal/keeper_actor.hpp"
 #include "actors/shard/entity/outcome_size.hpp"
+#include "actors/shard/journal/keeper_actor.hpp"
 #include "runtime/base/log.hpp"
+
+#include <caf/send.hpp>
 
 #include <chrono>
 #include <memory>
@@ -71,8 +73,9 @@ void shard_keeper::send_letters(shard_no to, wire::letters what) {
     if (deps_.peers->send_messages(to, what))
       return;
   }
+  // The receiver waits for its turn, and takes the letters of many shards into one batch.
   if (auto peer = deps_.peer(to))
-    send(peer, std::move(what));
+    caf::anon_send(peer, std::move(what));
 }
 
 void shard_keeper::plan_post_check() {
@@ -88,7 +91,7 @@ void shard_keeper::confirm_letters(shard_no to, std::uint64_t seq) {
   if (deps_.peers && deps_.peers->send_confirmation(to, word))
     return;
   if (auto peer = deps_.peer(to))
-    send(peer, word);
+    caf::anon_send(peer, word);
 }
 
 /// A link may lose letters. Who confirmed something since the last look is alive and asks for the

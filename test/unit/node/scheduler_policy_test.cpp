@@ -55,6 +55,30 @@ TEST_CASE("a second actor that a busy worker readies wakes another worker") {
   CHECK(was_heard_meanwhile);
 }
 
+TEST_CASE("a chain of readied actors goes before one that waits, up to a limit") {
+  constexpr auto depth_max = tutti::actors::scheduler_policy::depth_max;
+  auto turns = 0;
+  auto turns_before_waiting = 0;
+  {
+    two_workers config;
+    config.set("scheduler.max-threads", 1);
+    caf::actor_system system{config};
+    auto chain = spawn_once(system, [](auto*) {});
+    for (auto i = 0; i < 2 * depth_max; ++i)
+      chain = spawn_once(system, [&, next = chain](caf::event_based_actor* self) {
+        ++turns;
+        self->send(next, 0);
+      });
+    const auto waiting = spawn_once(system, [&](auto*) { turns_before_waiting = turns; });
+    const auto first = spawn_once(system, [waiting, chain](caf::event_based_actor* self) {
+      caf::anon_send(waiting, 0);
+      self->send(chain, 0);
+    });
+    caf::anon_send(first, 0);
+  }
+  CHECK(turns_before_waiting == depth_max);
+}
+
 TEST_CASE("mail that another thread sends by way of a worker wakes a worker") {
   std::promise<caf::execution_unit*> worker;
   std::promise<void> heard;
