@@ -176,9 +176,11 @@ result<fields> parse_quartz(const words& parts) {
   else
     set_weekdays((*read)[5], out.days);
   out.has_years = true;
-  const auto years = read->size() == 7 ? (*read)[6] : field_items{field_item{}};
-  for (auto x : values_of(years, quartz_rules[6]))
-    out.years.set(static_cast<std::size_t>(x - year_first));
+  if (read->size() < 7)
+    out.years.set();
+  else
+    for (auto x : values_of((*read)[6], quartz_rules[6]))
+      out.years.set(static_cast<std::size_t>(x - year_first));
   return out;
 }
 

@@ -112,7 +112,19 @@ private:
       return at(month == 12 ? start_of(date.year + 1, 1) : start_of(date.year, month + 1), time);
     if (month != date.month || day != date.day)
       return on_day(start_of(date.year, month, day), time);
-    return within_day(time);
+    return along_day(time);
+  }
+
+  /// The date matches, and needs no further check until the search leaves it.
+  wall_time along_day(wall_time time) const {
+    const auto start_s = time.local_s - modulo(time.local_s, day_s);
+    for (;;) {
+      const auto next = within_day(time);
+      if (next.local_s <= time.local_s || next.local_s >= start_s + day_s
+          || next.offset_s != time.offset_s || next.epoch_s() >= end_of_time_s)
+        return next;
+      time = next;
+    }
   }
 
   wall_time at(std::int64_t local_s, wall_time from) const {
