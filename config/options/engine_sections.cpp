@@ -56,7 +56,7 @@ lines engine_lines() {
                           "Value that 'params.getExecutionEnvironment()' returns in expressions.")},
     {scope::machine, integer("timers-in-memory", &self::timers_in_memory, {16, 1'000'000},
                              "Number of timers per shard to keep in memory. Later timers stay on "
-                             "disk. The default is one per 2 MB of memory, at most 4096.")},
+                             "disk. The default is one per 2 MB of memory, at most 512.")},
     {scope::machine,
      integer("entities-in-memory", &self::entities_in_memory, {1000, 10'000'000},
              "Number of workflows, runs and steps to keep in memory across all shards. Above it, "

@@ -16,7 +16,7 @@ memory_plan plan_memory(std::int64_t memory_bytes) {
   return {.write_buffer_bytes = buffer_mib * mib,
           .block_cache_bytes = within(memory_mib / 512, buffer_mib, 4096) * mib,
           .entities = within(memory_mib * 16, 1000, 24'000),
-          .timers_per_shard = within(memory_mib / 2, 64, 4096),
+          .timers_per_shard = within(memory_mib / 2, 64, 512),
           .backlog_bytes = within(memory_mib / 8, 16, 256) * mib};
 }
 

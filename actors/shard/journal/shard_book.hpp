@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <set>
@@ -93,14 +94,15 @@ private:
     std::size_t bytes = 0;
   };
 
+  /// Each pair of shards has one, so an empty one must allocate nothing, as a deque would.
   struct outgoing {
     std::uint64_t last = 0;
     std::uint64_t released = 0;
     std::uint64_t confirmed = 0;
-    std::uint64_t deleted = 0; ///< rows up to this one are gone
-    std::deque<std::size_t> sent; ///< sizes of the letters behind `confirmed` that are on their way
+    std::uint64_t deleted = 0;   ///< rows up to this one are gone
+    std::list<std::size_t> sent; ///< sizes of the letters behind `confirmed` that are on their way
     std::size_t sent_bytes = 0;
-    std::deque<sized_letter> cached; ///< some of those that are not sent, in order
+    std::list<sized_letter> cached; ///< some of those that are not sent, in order
     std::size_t cached_bytes = 0;
   };
 
