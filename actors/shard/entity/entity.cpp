@@ -9,6 +9,7 @@
 #include <caf/send.hpp>
 #include <caf/typed_event_based_actor.hpp>
 
+#include <algorithm>
 #include <atomic>
 #include <exception>
 #include <list>
@@ -319,6 +320,9 @@ private:
       return;
     }
     ahead_of_rows_ = true;
+    answer.largest_row = mind_->own.largest_read();
+    for (const auto& row : answer.todo.rows)
+      answer.largest_row = std::max(answer.largest_row, row.value ? row.value->size() : 0);
     if (!answer.todo.rows.empty()) {
       ++commits_;
       if (reads_own_rows(mind_->id.kind))

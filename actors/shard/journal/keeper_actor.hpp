@@ -1,12 +1,13 @@
 #pragma once
 
+#include "actors/shard/entity/status_tally.hpp"
 #include "actors/shard/journal/decision_recorder.hpp"
 #include "actors/shard/journal/due_pace.hpp"
+#include "actors/shard/journal/large_entities.hpp"
 #include "actors/shard/journal/recovery_queue.hpp"
 #include "actors/shard/journal/shard_book.hpp"
 #include "actors/shard/journal/shard_clock.hpp"
 #include "actors/shard/journal/shard_keeper.hpp"
-#include "actors/shard/entity/status_tally.hpp"
 #include "runtime/engine/index/change_log.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/sink/log_writer.hpp"
@@ -46,7 +47,12 @@ enum class origin : std::uint8_t {
 };
 
 /// What a delivery behind a barrier waits for. See keeper_barrier.cpp.
-enum class barrier_stage : std::uint8_t { none, earlier_rows, open_decisions, their_rows };
+enum class barrier_stage : std::uint8_t {
+  none,
+  earlier_rows,
+  open_decisions,
+  their_rows
+};
 
 struct tracked {
   envelope letter;
@@ -69,7 +75,7 @@ struct slot {
   entity_id id;
   wire::entity_actor handle;
   std::size_t unhandled = 0;
-  std::size_t letters = 0; ///< among them
+  std::size_t letters = 0;  ///< among them
   std::size_t admitted = 0; ///< among them
   /// The delivery behind which its others wait: it is in the slow lane, or must come again.
   std::uint64_t held_by = 0;
@@ -95,7 +101,7 @@ struct batch {
   std::vector<std::uint64_t> again;                             ///< deliveries to repeat
   std::size_t outcomes = 0;
   std::size_t admitted = 0; ///< outcomes of due work
-  std::size_t bytes = 0; ///< of its rows, with those that its messages may still become
+  std::size_t bytes = 0;    ///< of its rows, with those that its messages may still become
   std::optional<caf::actor_clock::time_point> lingers_since; ///< waiting for entities
   caf::actor_clock::time_point closed{};
 
@@ -164,6 +170,7 @@ public:
   void on_exit() override {
     slots_.clear();
     by_id_.clear();
+    large_.clear();
     deps_ = {};
     entity_deps_.reset();
   }
@@ -190,6 +197,7 @@ private:
   bool may_leave(const slot& who) const;
   void drop_slot(std::uint64_t number);
   void drop_some();
+  void drop_large();
 
   // -- admission ---------------------------------------------------------------------------------
 
@@ -290,6 +298,7 @@ private:
   boost::unordered_map<entity_id, std::uint64_t, engine::entity_hash> by_id_;
   std::list<std::uint64_t> recent_; ///< slots, most recently used first
   std::uint64_t last_slot_ = 0;
+  large_entities large_{deps_.counters->large_entity_bytes};
 
   boost::unordered_map<std::uint64_t, tracked> underway_;
   std::vector<std::uint64_t> fresh_; ///< letters delivered since the last batch closed

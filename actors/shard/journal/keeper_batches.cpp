@@ -1,6 +1,6 @@
 #include "actors/shard/journal/keeper_actor.hpp"
-
 #include "runtime/engine/machine/own_rows.hpp"
+
 #include <algorithm>
 #include <chrono>
 
@@ -119,6 +119,7 @@ void shard_keeper::take(slot& who, wire::commit& x) {
   if (open_.outcomes++ == 0)
     open_.rows.reserve(usual_rows);
   tally_.add(todo.statuses);
+  large_.note_row(x.slot, x.largest_row);
   if (!todo.rows.empty()) {
     ++who.commits_seen;
     if (reads_own_rows(who.id.kind))
@@ -392,6 +393,7 @@ void shard_keeper::release(batch& gone) {
   // A shard that is through with a wave spawns nothing more that would push these out.
   for (auto left = gone.admitted; left > 0 && slots_.size() > entities_max(); --left)
     drop_some();
+  drop_large();
   repeat(gone.again);
   plan_tick();
 }

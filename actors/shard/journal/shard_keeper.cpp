@@ -107,6 +107,7 @@ void shard_keeper::stop_serving(const error& why) {
   deps_.counters->active -= static_cast<std::int64_t>(slots_.size());
   slots_.clear();
   by_id_.clear();
+  large_.clear();
   recent_.clear();
   underway_.clear();
   fresh_.clear();
@@ -205,6 +206,9 @@ slot& shard_keeper::slot_of(const entity_id& id) {
   recent_.push_front(number);
   fresh.place = recent_.begin();
   by_id_.emplace(id, number);
+  if (!large_.empty() && id.kind == engine::entity_kind::step)
+    if (const auto run = by_id_.find(engine::run_of(id)); run != by_id_.end())
+      large_.share_run(number, run->second);
   ++deps_.counters->spawned;
   ++deps_.counters->active;
   if (!sweep_planned_) {
@@ -224,6 +228,7 @@ void shard_keeper::drop_slot(std::uint64_t number) {
   by_id_.erase(i->second.id);
   recent_.erase(i->second.place);
   slots_.erase(i);
+  large_.erase(number);
   --deps_.counters->active;
 }
 
@@ -243,6 +248,14 @@ void shard_keeper::drop_some() {
       recent_.splice(recent_.begin(), recent_, i++);
     }
   }
+}
+
+void shard_keeper::drop_large() {
+  for (auto number = large_.next(0);
+       number != 0 && deps_.counters->large_entity_bytes > deps_.limits.large_entity_bytes_max;
+       number = large_.next(number))
+    if (may_leave(slots_[number]))
+      drop_slot(number);
 }
 
 } // namespace keeper

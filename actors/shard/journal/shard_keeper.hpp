@@ -21,6 +21,8 @@ namespace tutti::actors {
 struct keeper_limits {
   /// Entities in memory; over it the ones longest idle leave.
   std::size_t active_max = 512;
+  /// Bytes of the `large_entities` of the whole node; over it the idle ones are evicted.
+  std::size_t large_entity_bytes_max = std::size_t{64} << 20U;
   /// Messages on their way to entities; over it requests of clients are refused.
   std::size_t underway_max = 20'000;
   /// Due work waits on disk while `keeper_counters::load` of the whole node is over this.
@@ -59,6 +61,7 @@ struct keeper_counters {
   /// The work in progress now, in messages; see `shard_keeper::publish_load`.
   std::atomic<std::int64_t> load{0};
   std::atomic<std::size_t> backlog_bytes{0};
+  std::atomic<std::size_t> large_entity_bytes{0};
   duration_histogram commit_times; ///< from the closing of a batch until it is committed
   std::shared_ptr<activity_meter> activity = std::make_shared<activity_meter>();
 };

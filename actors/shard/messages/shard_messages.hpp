@@ -68,6 +68,7 @@ struct commit {
   /// Nothing was decided. Without `again` the entity goes on with its other messages.
   std::optional<error> failure;
   engine::time_ms decide_ms = 0; ///< for loading and deciding
+  std::size_t largest_row = 0;   ///< in bytes, of those that the entity has read or writes now
 };
 
 /// An entity has taken a message to the slow lane: nothing will come of it soon.

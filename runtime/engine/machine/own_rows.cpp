@@ -24,6 +24,8 @@ result<std::optional<std::string>> own_rows::get(std::string_view key) const {
   auto row = applied_.get(key);
   if (!row)
     failure_ = row.error();
+  else if (*row)
+    largest_read_ = std::max(largest_read_, (*row)->size());
   return row;
 }
 

@@ -15,9 +15,8 @@ namespace tutti::engine {
 /// Entities whose rules read rows that they wrote a moment ago; the memory of others holds all that
 /// they need.
 constexpr bool reads_own_rows(entity_kind x) {
-  return x == entity_kind::workflow || x == entity_kind::breakpoints
-         || x == entity_kind::signal || x == entity_kind::triggers
-         || x == entity_kind::permits || x == entity_kind::records
+  return x == entity_kind::workflow || x == entity_kind::breakpoints || x == entity_kind::signal
+         || x == entity_kind::triggers || x == entity_kind::permits || x == entity_kind::records
          || x == entity_kind::blob_ledger || x == entity_kind::census
          || x == entity_kind::bulk_actions || x == entity_kind::deployments
          || x == entity_kind::job_template;
@@ -30,7 +29,10 @@ public:
   explicit own_rows(const row_reader& applied) : applied_(applied) {}
 
   own_rows(own_rows&& x) noexcept
-    : applied_(x.applied_), rows_(std::move(x.rows_)), oldest_(x.oldest_) {}
+    : applied_(x.applied_),
+      rows_(std::move(x.rows_)),
+      oldest_(x.oldest_),
+      largest_read_(x.largest_read_) {}
 
   /// Remembers rows of the entity's commit number `number`.
   void wrote(const std::vector<row_change>& rows, std::uint64_t number);
@@ -40,6 +42,9 @@ public:
 
   /// Why a read has failed since the last call, whatever its caller made of that.
   std::optional<error> take_failure() { return std::exchange(failure_, std::nullopt); }
+
+  /// The size of the largest applied row that `get` has returned.
+  std::size_t largest_read() const { return largest_read_; }
 
   result<std::optional<std::string>> get(std::string_view key) const override;
 
@@ -61,6 +66,7 @@ private:
   /// No entry of `rows_` has a lower number.
   std::uint64_t oldest_ = 0;
   mutable std::optional<error> failure_;
+  mutable std::size_t largest_read_ = 0;
 };
 
 } // namespace tutti::engine

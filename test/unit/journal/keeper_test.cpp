@@ -464,6 +464,26 @@ TEST_CASE("due timers wait while the budget is used up, and clients do not") {
   CHECK(x.deps.counters->load.load() == 0);
 }
 
+TEST_CASE("idle entities with a large definition are evicted only above the node's budget") {
+  keeper_world x;
+  auto is_evicted = false;
+  SUBCASE("twenty steps count their run once") {
+    x.deps.limits.large_entity_bytes_max = 100'000;
+  }
+  SUBCASE("the steps leave with their run") {
+    x.deps.limits.large_entity_bytes_max = 10'000;
+    is_evicted = true;
+  }
+  x.lead();
+  x.start(twenty_steps(R"("description":")" + std::string(1000, 'd') + "\"," + short_sleep));
+  CHECK((x.deps.counters->active.load() < 20) == is_evicted);
+  CHECK((x.deps.counters->large_entity_bytes.load() == 0) == is_evicted);
+  x.pass(5000);
+  CHECK(x.run_status() == "SUCCEEDED");
+  x.lead();
+  CHECK(x.deps.counters->large_entity_bytes.load() == 0);
+}
+
 TEST_CASE("timers still trickle while other shards hold the whole budget") {
   keeper_world x;
   x.lead();
