@@ -50,7 +50,7 @@ def push(program: str, cluster: list[nodes.Node], project: pathlib.Path) -> dict
 
     before = clocks()
     output = subprocess.check_output([program, "push", project, "--prune", "--server", cluster[0].address, "-o", "json"],
-                                     env=os.environ | {"TUTTI_PYTHON": sys.executable, "PYTHONPATH": str(SDK)})
+                                     env=os.environ | {"TUTTI_PYTHON": sys.executable, "PYTHONPATH": str(SDK), "TUTTI_TOKEN": cluster[0].token})
     spent = {name: round(value - before[name], 2) for name, value in clocks().items()}
     statuses = [pathlib.Path(f"/proc/{node.process.pid}/status").read_text() for node in cluster]
     spent["server_peak_mb"] = max(int(status.partition("VmHWM:")[2].split()[0]) for status in statuses) * 1024 // 10**6

@@ -39,6 +39,10 @@ def call(node: nodes.Node, token: str, path: str, body: object = None) -> Any:
         link.close()
 
 
+def project_name(number: int) -> str:
+    return f"team{(50 + 37 * number) % 1000}"
+
+
 def add_workflow(node: nodes.Node, token: str, project: str, index: int) -> None:
     name = f"{project}.load_{index}"
     call(node, token, "workflows", {"properties": {"owner": f"project:{project}"}, "workflow": {
@@ -76,7 +80,7 @@ def measure(node: nodes.Node, admin: str, sizes: list[int]) -> None:
             print(json.dumps(line), flush=True)
 
     for number in range(max(sizes)):
-        project = f"team{(50 + 37 * number) % 1000}"
+        project = project_name(number)
         call(node, admin, "projects", {"name": project})
         with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
             list(pool.map(functools.partial(add_workflow, node, admin, project), range(PROJECT_SIZE)))

@@ -25,6 +25,10 @@ def cpu_seconds(process: subprocess.Popen[Any]) -> float:
     return time.clock_gettime(~process.pid << 3 | 2)  # the CPU clock of another process
 
 
+def identity(token: str) -> dict[str, str]:
+    return {"Authorization": f"Bearer {token}"} if token else {"User": "bench"}
+
+
 @dataclasses.dataclass
 class Seat:
     """Where a node runs: what it listens on (nothing: it is alone), and what is put before its command line."""
@@ -43,6 +47,7 @@ class Node:
         self.program, self.folder, self.seat, self.more = program, folder, seat, more
         self.process: Any = None
         self.address: Any = None
+        self.token = ""
 
     def start(self) -> None:
         seat = self.seat
@@ -68,7 +73,7 @@ class Node:
     def call(self, method, path, body=None, kind="application/json", patience=15) -> tuple[int, bytes]:
         link = http.client.HTTPConnection(self.address, timeout=patience)
         try:
-            link.request(method, path, body, {"user": "bench", "Content-Type": kind})
+            link.request(method, path, body, {**identity(self.token), "Content-Type": kind})
             answer = link.getresponse()
             return answer.status, answer.read()
         finally:
@@ -79,17 +84,24 @@ class Link:
     """A connection for many small requests. A load shares the processor with what it measures,
     so this reads no more of an answer than its status and length; the server sends no chunks here."""
 
-    def __init__(self, address, patience=15):
+    def __init__(self, address, patience=15, token=""):
         host, port = address.rsplit(":", 1)
         self.socket = socket.create_connection((host, int(port)), patience)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.head = f"Host: {address}\r\nUser: bench\r\nContent-Type: application/json\r\n"
+        [(header, value)] = identity(token).items()
+        self.head = f"Host: {address}\r\n{header}: {value}\r\nContent-Type: application/json\r\n"
         self.got = b""
 
     def post(self, path, body):
         """Status and body of the answer; OSError when the other side is gone."""
+        self.send(path, body)
+        return self.receive()
+
+    def send(self, path: str, body: str) -> None:
         self.socket.sendall(f"POST {path} HTTP/1.1\r\n{self.head}Content-Length: {len(body)}\r\n\r\n"
                             f"{body}".encode())
+
+    def receive(self) -> tuple[int, bytes]:
         while (end := self.got.find(b"\r\n\r\n")) < 0:
             self.read()
         head = self.got[:end].lower()
