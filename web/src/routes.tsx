@@ -105,6 +105,11 @@ export const router = createRouter({
       '/cluster',
       lazyPage(() => import('./pages/cluster/ClusterPage')),
     ),
+    // Its URL always starts with a scope.
+    page(
+      '/project/$',
+      lazyPage(() => import('./pages/project/ProjectPage')),
+    ),
     page(
       '/admin/$',
       lazyPage(() => import('./pages/admin/AdminPage')),

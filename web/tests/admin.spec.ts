@@ -10,43 +10,25 @@ import {
   region,
   test,
 } from './support';
+import { press, row, signIn, submit } from './support/admin';
+import { deploy } from './support/projects';
 import { makeToken } from './support/tokens';
 
-async function signIn(page: Page, url: string, token: string) {
-  await page.context().clearCookies();
-  await page.goto(url);
-  await page.getByLabel('Token', { exact: true }).fill(token);
-  await button(page, 'Sign in').click();
-  await expect(link(page, 'Documentation')).toBeVisible();
-}
-
-/** Fills the open dialog by label, and submits it. */
-async function submit(page: Page, verb: string, fields: Record<string, string> = {}) {
-  const dialog = page.getByRole('dialog');
-  for (const [label, value] of Object.entries(fields))
-    await dialog.getByLabel(label, { exact: true }).fill(value);
-  await dialog.getByRole('button', { name: verb, exact: true }).click();
-}
-
-const row = (page: Page, name: string) => page.getByRole('row').filter({ hasText: name });
-const press = (page: Page, rowName: string, name: string) =>
-  row(page, rowName).getByRole('button', { name }).click();
 const openTab = (page: Page, name: string) =>
   page.getByRole('navigation', { name: 'Administration' }).getByRole('link', { name }).click();
 
-test('an administrator sets up a team, whose member sees what the role forbids', async ({
+test('an administrator sets up a team, whose member deploys and sees what the role forbids', async ({
   page,
 }) => {
   test.slow();
   const node = await Node.launch('--login', 'required', '--shards', '4');
   try {
     node.token = makeToken(node, 'ana', '--admin');
-    await signIn(page, `${node.url}/admin`, node.token);
-    await button(page, 'Add a team').press('Enter');
-    await submit(page, 'Grant', { Group: 'sales', Prefix: 'sales' });
-    await expect(page.getByRole('alert')).toContainText('separators');
-    await submit(page, 'Grant', { Prefix: 'sales.' });
-    await expect(row(page, 'group:sales')).toHaveCount(3);
+    await signIn(page, `${node.url}/admin/projects`, node.token);
+    await button(page, 'New project').press('Enter');
+    await submit(page, 'Create', { Name: 'sales', 'Group that can deploy': 'sales' });
+    await expect(row(page, 'group:sales')).toContainText('edit');
+    await link(page, 'Administration').click();
     await button(page, 'Grant a role').click();
     await page.getByLabel('Scope').selectOption('cluster');
     await submit(page, 'Grant', { User: 'bob' });
@@ -72,6 +54,12 @@ test('an administrator sets up a team, whose member sees what the role forbids',
     await button(page, 'Close').click();
     await expect(row(page, '<b>laptop</b>')).toContainText('group sales');
     await expectFitsPhone(page);
+
+    const adminToken = node.token;
+    node.token = token;
+    const daily = 'workflow: {id: sales.daily, jobs: [job: {id: a, type: noop}]}';
+    expect(await deploy(node, 'sales', { 'daily.yaml': daily })).toMatchObject({ author: 'bob' });
+    node.token = adminToken;
 
     const denied: string[] = [];
     page.on('response', (response) => response.status() === 403 && denied.push(response.url()));
@@ -101,7 +89,7 @@ test('an administrator sets up a team, whose member sees what the role forbids',
     await openTab(page, 'Roles');
     await press(page, 'user:bob', 'Revoke…');
     await submit(page, 'Revoke');
-    await expect(region(page, 'Grants').getByRole('row')).toHaveCount(4);
+    await expect(region(page, 'Grants').getByRole('row')).toHaveCount(2);
     await openTab(page, 'Audit log');
     await expect(row(page, 'Push workflow audited')).toContainText('ana');
     await expect(row(page, 'DELETE /api/v3/grants')).toContainText(

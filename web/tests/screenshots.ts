@@ -29,7 +29,7 @@ async function capture(page: Page, name: string) {
   for (const theme of ['dark', 'light'] as const) {
     await setTheme(page, theme);
     if (reviewDirectory) await page.screenshot({ path: `${reviewDirectory}/${name}-${theme}.png` });
-    else {
+    else if (theme === 'light' || existsSync(guideFile(name, theme))) {
       await settle(page);
       await writeFile(guideFile(name, theme), await page.screenshot({ type: 'webp', quality: 70 }));
     }

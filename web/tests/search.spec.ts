@@ -96,7 +96,6 @@ test('an empty server gets a sample project, with a timeline, a tree and an envi
     await expect(rows).toHaveText(['sales.eu.load']);
     await page.getByLabel('Environment').selectOption('sales@staging');
     await expect(rows).toHaveText(['sales.draft']);
-    await expect(link(page, 'New workflow')).toBeHidden();
     await expectAccessible(page);
     await expectFitsPhone(page);
     await rows.click();
@@ -125,11 +124,11 @@ test('an empty server gets a sample project, with a timeline, a tree and an envi
     await page.getByLabel('Name', { exact: true }).fill('key');
     await page.getByLabel('Value').fill('swordfish');
     await dialogButton(page, 'Save').click();
-    await expect(region(page, 'Secrets')).toContainText('env--sales--staging.key');
+    await expect(button(page, 'Replace key')).toBeVisible();
     await node.call('POST', '/signals', { name: 'env--sales--staging.ready' });
     await link(page, 'Catalog').click();
     await link(page, 'Signals').click();
-    await expect(rows).toHaveText(['env--sales--staging.ready']);
+    await expect(rows).toHaveText(['ready']);
     await page.getByLabel('Environment').selectOption('Production');
     await expect(rows).toHaveText(['sample/orders']);
     await link(page, 'Connections').click();

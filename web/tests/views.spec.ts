@@ -18,7 +18,9 @@ test('every route has a view', async () => {
   expect(routes).toContain('/catalog');
   const hasView = (route: string) => {
     const pattern = route.replace(/\/\$$/, '(/.*)?').replace(/\$\w+/g, '[^/]+');
-    return Object.values(VIEWS).some(([url]) => new RegExp(`^${pattern}(\\?|$)`).test(url));
+    return Object.values(VIEWS).some(([url]) =>
+      new RegExp(`^(/w/@sales)?${pattern}(\\?|$)`).test(url),
+    );
   };
   expect(routes.filter((route) => !hasView(route))).toEqual([]);
 });

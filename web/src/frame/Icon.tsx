@@ -2,6 +2,7 @@ const PATHS = {
   home: 'M2.5 7 8 2.5 13.5 7v6.5h-4V10h-3v3.5h-4z',
   flow: 'M1.8 2.5h4.5v4H1.8zM9.7 9.5h4.5v4H9.7zM4 6.5v3a2 2 0 0 0 2 2h3.7',
   table: 'M2 3h12v10H2zM2 6.5h12M6 6.5V13',
+  folder: 'M2 3h4.3l1.5 2H14v8H2z',
   nodes: 'M2 2.5h12V7H2zM2 9h12v4.5H2zM4.7 4.8h.1M4.7 11.3h.1',
   list: 'M2.5 4h.1M2.5 8h.1M2.5 12h.1M5.5 4h8M5.5 8h8M5.5 12h8',
   database: 'M3 4c0-2.4 10-2.4 10 0S3 6.4 3 4v8c0 2.4 10 2.4 10 0V4M3 8c0 2.4 10 2.4 10 0',

@@ -76,7 +76,11 @@ function RestoredCluster() {
           text: 'Schedules and unfinished runs continue, and steps that ran after the backup may run again. Make sure that the original cluster is stopped.',
           verb: 'Resume',
         }}
-        run={() => request('POST', '/cluster/resume').then(() => 'Resumed the cluster')}
+        run={() =>
+          request('POST', '/cluster/resume', { inProduction: true }).then(
+            () => 'Resumed the cluster',
+          )
+        }
       />
     </p>
   );

@@ -3,12 +3,12 @@ import { useApi } from '../api/queries';
 import { useMayView } from '../api/session';
 import { count } from '../lib/format';
 import { workflowHref } from '../lib/links';
+import { SCOPE } from '../lib/scope';
 import { pins, userName } from '../lib/settings';
 import { useStore } from '../lib/store';
 import { Glyph } from '../ui/status';
 import { accountCommand } from './Account';
 import { Icon } from './Icon';
-import { isInScope } from './scopeGuard';
 
 /** The sidebar is on every page, so it does not follow each event of a busy server. */
 const SLOWLY = { live: false, everyMs: 15_000 };
@@ -23,8 +23,13 @@ const PARENTS: Record<string, string> = {
   usages: 'catalog',
 };
 
+const PROJECT_PAGE = SCOPE.project ? 'project' : 'admin/projects';
+
 export function Sidebar() {
-  const section = useLocation({ select: ({ pathname }) => pathname.split('/')[1] });
+  const section = useLocation({
+    select: ({ pathname }) =>
+      pathname === `/${PROJECT_PAGE}` ? PROJECT_PAGE : pathname.split('/')[1],
+  });
   const seesCluster = useMayView('cluster');
   const pinned = useStore(pins).split(' ').filter(Boolean);
   const attention = useApi('/attention', {
@@ -71,11 +76,15 @@ export function Sidebar() {
         Catalog
       </a>
       <hr />
+      <a {...item(PROJECT_PAGE)}>
+        <Icon name="folder" />
+        {SCOPE.project ? 'Project' : 'Projects'}
+      </a>
       <a {...item('connections')}>
         <Icon name="database" />
         Connections
       </a>
-      {seesCluster && isInScope('/cluster') && (
+      {seesCluster && (
         <a {...item('cluster')}>
           <Icon name="nodes" />
           Cluster

@@ -17,11 +17,12 @@ import {
   type Place,
   shownId,
 } from '../lib/links';
+import { SCOPE } from '../lib/scope';
 import { timeZone, toggleTheme } from '../lib/settings';
 import { browserHistory, navigate } from '../lib/url';
 import { ADMIN_TABS } from '../pages/admin/tabs';
+import { PROJECT_TABS } from '../pages/project/tabs';
 import { accountCommand } from './Account';
-import { isInScope } from './scopeGuard';
 import { switchTo, useScopeNames } from './ScopeSwitch';
 
 export interface Item extends PageCommand {
@@ -52,6 +53,7 @@ const PAGES: Record<string, string> = {
   '/move': 'Move data',
   '/connections': 'Connections',
   '/secrets': 'Secrets',
+  ...(SCOPE.project && tabsOf('/project', PROJECT_TABS)),
   ...tabsOf('/admin', ADMIN_TABS),
   '/docs': 'Documentation',
 };
@@ -61,9 +63,7 @@ function tabsOf(page: string, tabs: Record<string, string>) {
 }
 
 const everywhere = (): Item[] => [
-  ...Object.entries(PAGES).flatMap(([href, label]) =>
-    isInScope(href) ? link(label, href, 'page') : [],
-  ),
+  ...Object.entries(PAGES).map(([href, label]) => link(label, href, 'page')),
   timeZone.get()
     ? { label: 'Show local times, not UTC', run: () => timeZone.set('') }
     : { label: 'Show times in UTC', run: () => timeZone.set('UTC') },

@@ -8,9 +8,12 @@ import { browserHistory } from '../lib/url';
 import { Empty } from '../ui/states';
 import { Page } from './Page';
 
-/** Whether a page is available in the scope. An environment has none that affect the whole server. */
+/** Whether a page is available in the scope. An environment has none that affect production. */
 export const isInScope = (path: string) =>
-  !ENVIRONMENT || !/^\/(cluster|admin\/(?!sources|breakpoints|$))/.test(path);
+  !ENVIRONMENT ||
+  !/^\/(cluster|admin\/(?!sources|breakpoints|$)|project\/(?!deployments|environments|$))/.test(
+    path,
+  );
 
 function Unavailable(props: { title: string; reason: string; children: ReactNode }) {
   return (
@@ -56,7 +59,7 @@ export function withScopeGuard(Content: RouteComponent) {
     return (
       <Unavailable
         title={`This page is not available in ${ENVIRONMENT}`}
-        reason="Changes on this page apply to the whole server"
+        reason="It also applies to production"
       >
         <button className="btn" onClick={leave}>
           Switch to production

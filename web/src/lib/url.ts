@@ -85,6 +85,6 @@ export function followLink(event: MouseEvent) {
     event.preventDefault();
     return navigate(href);
   }
-  // A link in rendered Markdown has no scope yet, and the browser reads it right after the event.
+  // Only the build adds the scope to links. The browser reads the URL right after the event.
   link.setAttribute('href', browserUrl(href));
 }

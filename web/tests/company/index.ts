@@ -16,7 +16,7 @@ async function addProjects(node: Node) {
     await node.call('POST', '/grants', {
       subject: `group:${name}`,
       role: 'edit',
-      scope: `namespace:${name}.`,
+      scope: `project:${name}`,
     });
   }
   await node.call('PUT', '/environments/sales@staging', {});

@@ -1,5 +1,6 @@
 import type { Page } from '@playwright/test';
 import { ADMIN_TABS } from '../../src/pages/admin/tabs';
+import { PROJECT_TABS } from '../../src/pages/project/tabs';
 import { button, expect, link } from '../support';
 import { SALES_TABLE } from './pipelines';
 
@@ -86,6 +87,9 @@ export const VIEWS: Record<string, View> = {
   'connection-form': ['/connections', click('Edit crm')],
   secrets: ['/secrets'],
   ...Object.fromEntries(Object.keys(ADMIN_TABS).map((tab) => [`admin-${tab}`, [`/admin/${tab}`]])),
+  ...Object.fromEntries(
+    Object.keys(PROJECT_TABS).map((tab) => [`project-${tab}`, [`/w/@sales/project/${tab}`]]),
+  ),
   docs: ['/docs/guide/python'],
   'not-found': ['/w/absent'],
   cluster: ['/cluster'],

@@ -17,7 +17,7 @@ export const installed = (environment: string, program: string) =>
 
 /** A real `tuttid` with a data folder of its own. */
 export class Node {
-  /** Of ana, for a node that requires a login. */
+  /** For a node that requires a login. */
   token = '';
 
   private constructor(
@@ -68,8 +68,7 @@ export class Node {
     const response = await fetch(`${this.server}/api/v3${path}`, {
       method,
       headers: {
-        user: 'ana',
-        ...(this.token && { Authorization: `Bearer ${this.token}` }),
+        ...(this.token ? { Authorization: `Bearer ${this.token}` } : { user: 'ana' }),
         'Content-Type': yaml ? 'application/yaml' : 'application/json',
       },
       body: yaml ? body : JSON.stringify(body),

@@ -1,15 +1,18 @@
 import type { ComponentType } from 'react';
-import { account } from '../../api/client';
 import { useAllowed, useDenial, type Permission } from '../../api/permissions';
 import { Page } from '../../frame/Page';
-import { useSegments, useUrlQuery } from '../../lib/url';
-import { SearchField } from '../../ui/SearchField';
+import { isInScope } from '../../frame/scopeGuard';
+import { cli } from '../../lib/cli';
+import { SCOPE } from '../../lib/scope';
+import { keyIn, useSegments } from '../../lib/url';
 import { Empty, Loading } from '../../ui/states';
 import './admin.css';
 import { Audit } from './Audit';
 import { Backups } from './Backups';
 import { Breakpoints } from './Breakpoints';
 import { Limits } from './Limits';
+import { NoLoginNote, Tabs } from './parts';
+import { Projects } from './Projects';
 import { Roles } from './Roles';
 import { Sinks } from './Sinks';
 import { Sources } from './Sources';
@@ -23,7 +26,7 @@ interface Tab {
   help: string;
   /** The permission to read the tab. */
   requires?: Permission;
-  /** It can be narrowed to a project, and the same role on that project is then enough. */
+  /** It shows only the selected project, and the same role on that project is then enough. */
   hasProjects?: boolean;
 }
 
@@ -31,6 +34,7 @@ const ADMIN: Permission = ['admin', 'cluster'];
 const VIEW: Permission = ['view', 'cluster'];
 
 const TABS: Record<AdminTab, Tab> = {
+  projects: { Content: Projects, cli: 'project list', help: 'operate/projects' },
   roles: { Content: Roles, cli: 'role list', help: 'operate/roles' },
   tokens: { Content: Tokens, cli: 'token list', help: 'operate/login#api-tokens' },
   sources: { Content: Sources, cli: 'source list', help: 'guide/sources' },
@@ -58,10 +62,10 @@ const TABS: Record<AdminTab, Tab> = {
   },
 };
 
-const isTab = (name: string): name is AdminTab => Object.hasOwn(TABS, name);
+const FIRST_TAB = isInScope('/admin/roles') ? 'roles' : 'sources';
 
 function TabContent({ tab: { Content, requires, hasProjects } }: { tab: Tab }) {
-  const { project } = useUrlQuery();
+  const { project } = SCOPE;
   const permission: Permission | undefined =
     requires && hasProjects && project ? [requires[0], `project:${project}`] : requires;
   const isAllowed = useAllowed(permission);
@@ -71,33 +75,22 @@ function TabContent({ tab: { Content, requires, hasProjects } }: { tab: Tab }) {
 }
 
 export default function AdminPage() {
-  const [segment = ''] = useSegments();
-  const name = isTab(segment) ? segment : 'roles';
+  const name = keyIn(TABS, useSegments()[0]) ?? FIRST_TAB;
   const tab = TABS[name];
+  const project = tab.hasProjects && SCOPE.project;
   return (
     <Page
       className="p-admin"
       crumbs={[{ label: 'Administration', href: '/admin' }, { label: ADMIN_TABS[name] }]}
-      cli={`tutti ${tab.cli}`}
+      cli={cli(...tab.cli.split(' '), ...(project ? ['--project', project] : []))}
       help={tab.help}
     >
-      <h1>{ADMIN_TABS[name]}</h1>
-      <nav className="tabs" aria-label="Administration">
-        {Object.entries(ADMIN_TABS).map(([each, label]) => (
-          <a key={each} href={`/admin/${each}`} aria-current={each === name ? 'page' : undefined}>
-            {label}
-          </a>
-        ))}
-      </nav>
-      {!account.get() && ['roles', 'tokens', 'audit'].includes(name) && (
-        <p className="why">
-          <span>
-            <a href="/docs/operate/login">Authentication</a> is disabled, so everyone can do
-            everything and most changes are not audited.
-          </span>
-        </p>
-      )}
-      {tab.hasProjects && <SearchField name="project" label="Project" type="text" />}
+      <h1>
+        {ADMIN_TABS[name]}
+        {project && ` of ${project}`}
+      </h1>
+      <Tabs label="Administration" page="/admin" tabs={ADMIN_TABS} current={name} />
+      {['roles', 'tokens', 'audit'].includes(name) && <NoLoginNote />}
       <TabContent tab={tab} />
     </Page>
   );

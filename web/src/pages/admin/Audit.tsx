@@ -1,5 +1,6 @@
 import type { AuditEntry } from '../../api/types';
 import { clockSeconds, date } from '../../lib/format';
+import { SCOPE } from '../../lib/scope';
 import { keyIn, setQuery, useUrlQuery } from '../../lib/url';
 import { useSearchPage } from '../../ui/Pager';
 import { SearchField } from '../../ui/SearchField';
@@ -28,9 +29,9 @@ function Action({ entry }: { entry: AuditEntry }) {
 }
 
 export function Audit() {
-  const { by, q, project, outcome = '', after } = useUrlQuery();
+  const { by, q, outcome = '', after } = useUrlQuery();
   const filter = {
-    project,
+    project: SCOPE.project,
     by: by?.trim(),
     q: q?.trim(),
     outcome: keyIn(OUTCOMES, outcome),

@@ -4,6 +4,7 @@ import type { Permission } from '../../api/permissions';
 import { useApi } from '../../api/queries';
 import type { TagUse } from '../../api/types';
 import { count } from '../../lib/format';
+import { SCOPE } from '../../lib/scope';
 import { useUrlQuery } from '../../lib/url';
 import { Button } from '../../ui/actions';
 import { TextField } from '../../ui/Field';
@@ -40,7 +41,8 @@ function LimitForm({ existing, onClose }: { existing?: TagUse; onClose: () => vo
 }
 
 export function Limits() {
-  const { after, project } = useUrlQuery();
+  const { after } = useUrlQuery();
+  const { project } = SCOPE;
   const requires: Permission = project ? ['admin', `project:${project}`] : ['edit', 'cluster'];
   const query = useApi('/tag-permits', {
     query: { first: 50, cursor: after, project },

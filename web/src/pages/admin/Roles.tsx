@@ -1,31 +1,19 @@
 import { useState } from 'react';
-import { get, request } from '../../api/client';
 import { useDenial } from '../../api/permissions';
 import type { Role } from '../../api/types';
-import { confirm } from '../../lib/feedback';
 import { useDebounced } from '../../lib/hooks';
+import { SCOPE } from '../../lib/scope';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { Button } from '../../ui/actions';
 import { SelectField, TextField } from '../../ui/Field';
 import { FormDialog } from '../../ui/FormDialog';
 import { useSearchPage } from '../../ui/Pager';
 import { Time } from '../../ui/Time';
-import { Intro, RecordList, RemoveButton } from './parts';
-
-const ROLES: [Role, string][] = [
-  ['view', 'view: read'],
-  ['run', 'run: also start and stop runs, use secrets'],
-  ['edit', 'edit: also push and change'],
-  ['admin', 'admin: also delete workflows, grant roles'],
-];
-
-const SUBJECTS: [string, string][] = [
-  ['user', 'A user'],
-  ['group', 'A group'],
-  ['everyone', 'Everyone who is signed in'],
-];
+import { grant, RevokeButton, RoleField, SubjectFields } from './grants';
+import { Intro, RecordList } from './parts';
 
 const SCOPES: [string, string][] = [
+  ['project', 'Project'],
   ['namespace', 'Namespace'],
   ['workflow', 'Workflow'],
   ['signal', 'Signal'],
@@ -36,62 +24,20 @@ const SCOPES: [string, string][] = [
   ['cluster', 'Cluster'],
 ];
 
-/** Asks before it replaces another role. Returns false if the user cancels. */
-async function grant(subject: string, role: Role, scopes: string[]) {
-  const pages = await Promise.all(scopes.map((scope) => get('/grants', { subject, scope })));
-  const existing = pages.map(({ elements }) => elements[0]);
-  const replaced = existing.flatMap((old) =>
-    old && old.role !== role ? `${old.role} on ${old.scope}` : [],
-  );
-  const question = {
-    title: `Replace the role of ${subject}?`,
-    text: `The role ${role} replaces ${replaced.join(', ')}.`,
-    verb: 'Replace',
-  };
-  if (replaced.length && !(await confirm(question))) return false;
-  for (const [i, scope] of scopes.entries())
-    await request('POST', '/grants', {
-      query: { expected_version: existing[i]?.version ?? 0 },
-      body: { subject, role, scope },
-    });
-  return true;
-}
-
 function GrantForm({ onClose }: { onClose: () => void }) {
-  const [subjectKind, setSubjectKind] = useState('user');
-  const [subjectName, setSubjectName] = useState('');
+  const [subject, setSubject] = useState('user:');
   const [role, setRole] = useState<Role>('view');
-  const [scopeKind, setScopeKind] = useState('namespace');
-  const [scopeName, setScopeName] = useState('');
+  const [scopeKind, setScopeKind] = useState('project');
+  const [scopeName, setScopeName] = useState(SCOPE.project);
   const isNamed = !['metrics', 'cluster'].includes(scopeKind);
   const scope = isNamed ? `${scopeKind}:${scopeName.trim()}` : scopeKind;
-  const subject = subjectKind === 'everyone' ? subjectKind : `${subjectKind}:${subjectName.trim()}`;
   const settledScope = useDebounced(scope);
   const denial = useDenial(!settledScope.endsWith(':') && ['admin', settledScope]);
-  const save = async () => {
-    if (!(await grant(subject, role, [scope]))) return undefined;
-    return `Granted ${role} on ${scope} to ${subject}`;
-  };
+  const save = () => grant(subject, role, scope);
   return (
     <FormDialog title="Grant a role" verb="Grant" denial={denial} save={save} onClose={onClose}>
-      <div className="two">
-        <SelectField label="To" options={SUBJECTS} value={subjectKind} onChange={setSubjectKind} />
-        {subjectKind !== 'everyone' && (
-          <TextField
-            label={subjectKind === 'user' ? 'User' : 'Group'}
-            required
-            value={subjectName}
-            onChange={setSubjectName}
-          />
-        )}
-      </div>
-      <SelectField
-        label="Role"
-        help="It replaces the role that they have on the same scope."
-        options={ROLES}
-        value={role}
-        onChange={setRole}
-      />
+      <SubjectFields value={subject} onChange={setSubject} />
+      <RoleField value={role} onChange={setRole} />
       <div className="two">
         <SelectField label="Scope" options={SCOPES} value={scopeKind} onChange={setScopeKind} />
         {isNamed && (
@@ -108,51 +54,10 @@ function GrantForm({ onClose }: { onClose: () => void }) {
   );
 }
 
-function TeamForm({ onClose }: { onClose: () => void }) {
-  const [group, setGroup] = useState('');
-  const [typedPrefix, setPrefix] = useState<string>();
-  const [role, setRole] = useState<Role>('edit');
-  const shownPrefix = typedPrefix ?? (group.trim() && `${group.trim()}.`);
-  const prefix = shownPrefix.trim();
-  const save = async () => {
-    // Without a separator, the namespace `sales` would include `salesforce`.
-    if (!/^[\w.-]+[._-]$/.test(prefix))
-      throw new Error(
-        'The prefix must consist of letters, digits, ".", "_" and "-", and end with one of these separators, as in "sales."',
-      );
-    const subject = `group:${group.trim()}`;
-    const scopes = [`namespace:${prefix}`, `secret:${prefix}*`, `connection:${prefix}*`];
-    if (!(await grant(subject, role, scopes))) return undefined;
-    return `Granted ${role} on names that start with ${prefix} to ${subject}`;
-  };
-  return (
-    <FormDialog title="Add a team" verb="Grant" save={save} onClose={onClose}>
-      <TextField
-        label="Group"
-        help="As single sign-on or the members' tokens name it."
-        placeholder="sales"
-        required
-        value={group}
-        onChange={setGroup}
-      />
-      <TextField
-        label="Prefix"
-        help="The team gets the role on all workflows, signals, secrets and connections whose names start with this prefix."
-        placeholder="sales."
-        required
-        value={shownPrefix}
-        onChange={setPrefix}
-      />
-      <SelectField label="Role" options={ROLES} value={role} onChange={setRole} />
-    </FormDialog>
-  );
-}
-
 export function Roles() {
   const { subject, scope, after } = useUrlQuery();
   const query = useSearchPage('/grants', { subject, scope, cursor: after });
-  const [form, setForm] = useState<'grant' | 'team'>();
-  const close = () => setForm(undefined);
+  const [isGranting, setGranting] = useState(false);
   const filterLink = (name: string, value: string) => (
     <a href={hrefWith({ [name]: value, after: '' })}>{value}</a>
   );
@@ -164,9 +69,8 @@ export function Roles() {
             Show all
           </a>
         )}
-        <Button onClick={() => setForm('grant')}>Grant a role</Button>
-        <Button className="primary" requires={['admin', 'cluster']} onClick={() => setForm('team')}>
-          Add a team
+        <Button className="primary" onClick={() => setGranting(true)}>
+          Grant a role
         </Button>
       </Intro>
       <RecordList
@@ -184,22 +88,9 @@ export function Roles() {
             </span>
           ),
         }}
-        actions={({ subject, role, scope, version }) => (
-          <RemoveButton
-            verb="Revoke"
-            subject={`${role} on ${scope} from ${subject}`}
-            effect="This takes effect immediately, also for workflows whose owner depends on the role."
-            requires={['admin', scope]}
-            remove={() =>
-              request('DELETE', '/grants', {
-                query: { subject, role, scope, expected_version: version },
-              })
-            }
-          />
-        )}
+        actions={(row) => <RevokeButton {...row} />}
       />
-      {form === 'grant' && <GrantForm onClose={close} />}
-      {form === 'team' && <TeamForm onClose={close} />}
+      {isGranting && <GrantForm onClose={() => setGranting(false)} />}
     </>
   );
 }

@@ -1,5 +1,6 @@
 import type { UseQueryResult } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
+import { account } from '../../api/client';
 import type { Permission } from '../../api/permissions';
 import { useIsRenewing } from '../../api/queries';
 import type { Paged } from '../../api/types';
@@ -8,6 +9,36 @@ import { ActionButton } from '../../ui/actions';
 import { Menu } from '../../ui/Menu';
 import { Pager } from '../../ui/Pager';
 import { Empty, Loaded } from '../../ui/states';
+
+interface TabsProps {
+  label: string;
+  page: string;
+  /** The titles by URL segment. */
+  tabs: Record<string, string>;
+  current: string;
+}
+
+export function Tabs({ label, page, tabs, current }: TabsProps) {
+  return (
+    <nav className="tabs" aria-label={label}>
+      {Object.entries(tabs).map(([name, title]) => (
+        <a key={name} href={`${page}/${name}`} aria-current={name === current ? 'page' : undefined}>
+          {title}
+        </a>
+      ))}
+    </nav>
+  );
+}
+
+export const NoLoginNote = () =>
+  !account.get() && (
+    <p className="why">
+      <span>
+        <a href="/docs/operate/login">Authentication</a> is disabled, so everyone can do everything
+        and most changes are not audited.
+      </span>
+    </p>
+  );
 
 /** What a tab is for, followed by its buttons. */
 export function Intro({ text, children }: { text: string; children?: ReactNode }) {
@@ -23,12 +54,22 @@ interface ListProps<T> {
   label: string;
   query: UseQueryResult<{ elements: T[] } | Paged<T>>;
   empty: string;
+  /** How to get the first row. */
+  hint?: ReactNode;
   rowKey: (row: T) => string | number;
   columns: Record<string, (row: T) => ReactNode>;
   actions?: (row: T) => ReactNode;
 }
 
-export function RecordList<T>({ label, query, empty, rowKey, columns, actions }: ListProps<T>) {
+export function RecordList<T>({
+  label,
+  query,
+  empty,
+  hint,
+  rowKey,
+  columns,
+  actions,
+}: ListProps<T>) {
   // An action would send the old version of its row, and conflict with the user's own change.
   const isRenewing = useIsRenewing(query);
   const table = (rows: T[]) => (
@@ -71,7 +112,7 @@ export function RecordList<T>({ label, query, empty, rowKey, columns, actions }:
       <Loaded query={query}>
         {(page) => (
           <>
-            {page.elements.length ? table(page.elements) : <Empty title={empty} />}
+            {page.elements.length ? table(page.elements) : <Empty title={empty}>{hint}</Empty>}
             {'page_info' in page && <Pager page={page} />}
           </>
         )}

@@ -1,5 +1,6 @@
 /** The titles by URL segment. The command palette lists them without loading the pages. */
 export const ADMIN_TABS = {
+  projects: 'Projects',
   roles: 'Roles',
   tokens: 'Tokens',
   sources: 'Sources',

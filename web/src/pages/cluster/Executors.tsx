@@ -7,11 +7,11 @@ import { cli, operand } from '../../lib/cli';
 import { bytes, count, duration, plural } from '../../lib/format';
 import { useUrlQuery } from '../../lib/url';
 import { ActionButton, CommandLine } from '../../ui/actions';
+import { Meter } from '../../ui/Meter';
 import { Panel } from '../../ui/Panel';
 import { SearchField } from '../../ui/SearchField';
 import { ShowMore, useLimit } from '../../ui/ShowMore';
 import { TokenDialog } from '../../ui/TokenDialog';
-import { Meter } from './Meter';
 
 const EXECUTORS_SHOWN = 10;
 const mebibytes = (n: number) => bytes(n * 2 ** 20);

@@ -5,10 +5,10 @@ import { cli, operand } from '../../lib/cli';
 import { count } from '../../lib/format';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { ActionButton } from '../../ui/actions';
+import { Meter } from '../../ui/Meter';
 import { Panel } from '../../ui/Panel';
 import { LIMIT_EFFECT } from '../../ui/RemedyButton';
 import { Empty, Loaded } from '../../ui/states';
-import { Meter } from './Meter';
 import { isDefinedByWorkflow } from './model';
 
 const busiestFirst = (a: TagUse, b: TagUse) => Math.sign(b.waiting) - Math.sign(a.waiting);

@@ -7,7 +7,7 @@ import { cli } from '../../lib/cli';
 import { bytes, plural } from '../../lib/format';
 import { hrefWith } from '../../lib/url';
 import { ActionButton } from '../../ui/actions';
-import { Meter } from './Meter';
+import { Meter } from '../../ui/Meter';
 import { stateOf } from './model';
 
 export function Nodes({

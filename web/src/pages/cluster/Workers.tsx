@@ -1,7 +1,7 @@
 import { useApi } from '../../api/queries';
 import { count, duration } from '../../lib/format';
+import { Meter } from '../../ui/Meter';
 import { Panel } from '../../ui/Panel';
-import { Meter } from './Meter';
 
 const NAMED_MAX = 20;
 

@@ -11,6 +11,7 @@ import { RecordActions } from '../../ui/RecordActions';
 import { SearchField } from '../../ui/SearchField';
 import { Empty, Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
+import { ClassConnections } from './ClassConnections';
 import { ConnectionForm } from './ConnectionForm';
 import { ConnectionTest } from './ConnectionTest';
 import { credentialHref, CredentialTabs } from './CredentialTabs';
@@ -119,6 +120,7 @@ export default function ConnectionsPage() {
           )}
         </Loaded>
       </section>
+      <ClassConnections />
       {form && <ConnectionForm {...form} onClose={() => setForm(undefined)} />}
     </Page>
   );

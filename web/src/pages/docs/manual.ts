@@ -1,6 +1,6 @@
 import DOMPurify from 'dompurify';
 import { markdownToHtml } from '../results/sanitize';
-import { withPrefix } from '../../lib/prefix/paths';
+import { browserUrl } from '../../lib/scope';
 
 // The manual is part of the build, so it matches the server's version and needs no internet access.
 const ROOT = '../../../../docs/';
@@ -24,7 +24,7 @@ function rewriteLink(link: HTMLAnchorElement, name: string) {
   const target = link.getAttribute('href') ?? '';
   if (/^https?:/.test(target)) return Object.assign(link, { target: '_blank', rel: 'noreferrer' });
   const { file, hash, pathname } = resolve(target, name);
-  if (file in PAGES) link.setAttribute('href', withPrefix(pathname).replace(/\.md$/, '') + hash);
+  if (file in PAGES) link.setAttribute('href', browserUrl(pathname.replace(/\.md$/, '')) + hash);
   else link.replaceWith(...link.childNodes);
 }
 

@@ -2,43 +2,18 @@ import { request } from '../../api/client';
 import type { Metadata, PlannedChange, PushPlan } from '../../api/types';
 import { plural } from '../../lib/format';
 import type { Kind } from '../../lib/status';
-import { Diff } from '../../ui/Diff';
-import { Folded, Group } from '../../ui/plan/parts';
+import { Change, hasManyDifferences } from '../../ui/plan/Change';
+import { Group } from '../../ui/plan/parts';
 import { PlanDialog } from '../../ui/plan/PlanDialog';
 import { Time } from '../../ui/Time';
 import { Warnings } from '../../ui/Warnings';
 import { plainMessage, push } from './validation';
-
-/** With more differences than this, each is folded. */
-const DIFFERENCES_SHOWN = 6;
 
 const KINDS: Record<PlannedChange['kind'], [title: string, kind: Kind]> = {
   REMOVED: ['Removed', 'fail'],
   CHANGED: ['Changed', 'retry'],
   ADDED: ['Added', 'ok'],
 };
-
-function Change({ change, folded }: { change: PlannedChange; folded: boolean }) {
-  return (
-    <>
-      <span className="soft">{change.part.toLowerCase()}</span> <b>{change.name}</b>
-      {change.differences.map(({ path, before, after }) => {
-        const name = path.replace(/(^|\.)value$/, '');
-        const diff = <Diff before={before} after={after} />;
-        return folded ? (
-          <Folded key={path} summary={name || 'value'}>
-            {diff}
-          </Folded>
-        ) : (
-          <div key={path}>
-            {name && <p className="note">{name}</p>}
-            {diff}
-          </div>
-        );
-      })}
-    </>
-  );
-}
 
 const Start = ({ time }: { time?: number }) => (time ? <Time at={time} /> : 'none');
 
@@ -82,7 +57,7 @@ function Consequences({ plan }: { plan: PushPlan }) {
 
 function PushPlanView({ plan, base }: { plan: PushPlan; base?: number }) {
   const { changes, hints, retention_change: retention, base_version_id: replaced } = plan;
-  const folded = changes.flatMap(({ differences }) => differences).length > DIFFERENCES_SHOWN;
+  const folded = hasManyDifferences(changes);
   const notes = [
     replaced &&
       replaced !== base &&

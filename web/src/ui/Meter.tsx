@@ -1,4 +1,4 @@
-import { count } from '../../lib/format';
+import { count } from '../lib/format';
 
 export function Meter({
   used,

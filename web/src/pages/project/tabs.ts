@@ -1,0 +1,8 @@
+/** The titles by URL segment. The command palette lists them without loading the page. */
+export const PROJECT_TABS = {
+  deployments: 'Deployments',
+  environments: 'Environments',
+  members: 'Members',
+  quotas: 'Quotas and usage',
+  dependents: 'Dependents',
+};
