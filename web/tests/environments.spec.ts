@@ -74,10 +74,10 @@ function watchForProduction(page: Page) {
     expect(page.url()).toContain(`${STAGING}/`);
     expect(unscoped).toEqual([]);
     expect.soft(await page.locator('.why[role=alert]').allInnerTexts(), page.url()).toEqual([]);
-    if (!page.url().includes('/docs'))
-      expect
-        .soft((await page.locator('body').innerText()).match(/.*(LIVE|env--).*/g), page.url())
-        .toBeNull();
+    if (page.url().includes('/docs')) return;
+    const text = await page.locator('body').innerText();
+    // A parameter keeps the value that its step got.
+    expect.soft(text.match(/LIVE|(?<!subworkflow_id\s+)env--.*/g), page.url()).toBeNull();
   };
 }
 

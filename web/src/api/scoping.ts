@@ -38,7 +38,7 @@ export function scopedQuery(route: string, query: Query = {}): Query {
 /** What users or their steps wrote, and what goes back to the server as it is. */
 const VERBATIM_FIELDS =
   /^(value|evaluated_result|previous|\w*params|outputs|overrides|text|lines|rows|\w*cursor|path|\w*url|job_type)$/;
-const SENTENCE_FIELDS = /^(message|detail|summary|warnings?|errors|title|label)$/;
+const SENTENCE_FIELDS = /^(message|detail|summary|warnings?|errors|title|label|log)$/;
 const NAME_KIND = /^((workflow|signal|source|connection|secret):)?$/;
 
 /** Removes the environment's prefix from the names in a response. The header restores it. */

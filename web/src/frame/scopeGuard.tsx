@@ -59,7 +59,7 @@ export function withScopeGuard(Content: RouteComponent) {
     return (
       <Unavailable
         title={`This page is not available in ${ENVIRONMENT}`}
-        reason="It also applies to production"
+        reason="What you change here affects production too"
       >
         <button className="btn" onClick={leave}>
           Switch to production

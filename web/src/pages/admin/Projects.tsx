@@ -84,8 +84,8 @@ export function Projects() {
               {description && <p className="note">{description}</p>}
             </>
           ),
-          'Concurrent steps': (row) => limit(row.max_slots, count),
-          Storage: (row) => limit(row.max_stored_bytes, bytes),
+          'Most concurrent steps': (row) => limit(row.max_slots, count),
+          'Storage quota': (row) => limit(row.max_stored_bytes, bytes),
         }}
       />
     </>

@@ -83,7 +83,7 @@ export function Deployments() {
           ),
           Status: (row) => <Progress status={row.status} isLatest={row.number === latest} />,
           Changes: (row) => (
-            <a className="strong" href={hrefWith({ number: row.number })}>
+            <a className="link" href={hrefWith({ number: row.number })}>
               {countsText(row.counts)}
             </a>
           ),
