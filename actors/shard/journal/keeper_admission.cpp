@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <utility>
 
 /// Back pressure. Work enters a shard from clients, who are refused when there is no room, and from
 /// its own rows (timers, recovery), which wait. Messages between entities are never held back, so
@@ -217,6 +218,10 @@ std::size_t shard_keeper::entities_max() const {
     return usual;
   if (deps_.resources && deps_.resources->memory_is_short())
     return least;
+  // A wave is uneven, so a shard may use the capacity that the others leave.
+  if (const auto of_node = usual * deps_.entity.options->shards / 3;
+      std::cmp_less(deps_.counters->active.load(), of_node))
+    return std::max(usual, of_node);
   return in_wave() ? std::min(usual, usual / 4 + 2 * admitted()) : usual;
 }
 
