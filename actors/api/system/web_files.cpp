@@ -73,7 +73,9 @@ std::optional<response> serve_web_file(const request& asked) {
       || asked.path.starts_with("/api/"))
     return std::nullopt;
   auto name = asked.path.substr(1);
-  if (std::count(page_roots.begin(), page_roots.end(), name.substr(0, name.find('/'))) != 0)
+  // "@" starts the project and environment of a page.
+  if (name.starts_with('@')
+      || std::count(page_roots.begin(), page_roots.end(), name.substr(0, name.find('/'))) != 0)
     name = "index.html";
   const auto* file = find_web_file(name);
   if (!file)
