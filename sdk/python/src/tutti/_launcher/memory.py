@@ -6,6 +6,7 @@ import contextlib
 import ctypes
 import gc
 import itertools
+import mmap
 from collections.abc import Callable
 
 from .paths import read_bytes
@@ -15,6 +16,7 @@ _REHEARSALS = 12
 _POOL_BYTES = 16 << 10
 _SMALL_OBJECT_BYTES_MAX = 512
 _ALIGNMENT = 16
+_GAP_BYTES = (4096, 1024, 520, 248, 120, 56, 24)
 _FILLED_BYTES_MAX = 1 << 20  # For each size.
 
 
@@ -29,6 +31,7 @@ def prepare_for_forks(rehearsals: list[Callable[[], None] | None]) -> None:
     gc.freeze()
     with contextlib.suppress(AttributeError, OSError):
         _fill_pools()
+        _fill_heap()
 
 
 def private_kb() -> int:
@@ -47,3 +50,16 @@ def _fill_pools() -> None:
         for _, in_pool in itertools.groupby(blocks, lambda address: address // _POOL_BYTES):
             if sum(size for _ in in_pool) > _POOL_BYTES - 2 * _SMALL_OBJECT_BYTES_MAX:
                 break  # An empty pool is used only when no other has space.
+
+
+def _fill_heap() -> None:
+    """The same for `malloc` of glibc, which serves larger objects. It takes from the top of the heap only if no gap fits."""
+    libc = ctypes.CDLL(None)
+    libc.malloc.argtypes = libc.malloc_trim.argtypes = libc.sbrk.argtypes = [ctypes.c_size_t]
+    libc.malloc.restype = libc.sbrk.restype = ctypes.c_size_t
+    libc.malloc_trim(0)  # Leaves less than a page at the top.
+    top = libc.sbrk(0) - mmap.PAGESIZE
+    for size in _GAP_BYTES:
+        for _ in range(_FILLED_BYTES_MAX // max(size, _SMALL_OBJECT_BYTES_MAX)):
+            if libc.malloc(size) >= top:
+                break
