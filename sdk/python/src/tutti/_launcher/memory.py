@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import errno
 import gc
 import itertools
 import mmap
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from .paths import read_bytes
 from .session import resident_bytes
@@ -18,6 +19,9 @@ _SMALL_OBJECT_BYTES_MAX = 512
 _ALIGNMENT = 16
 _GAP_BYTES = (4096, 1024, 520, 248, 120, 56, 24)
 _FILLED_BYTES_MAX = 1 << 20  # For each size.
+_HUGE_PAGE_BYTES = 2 << 20
+_MERGED_MAPPING_BYTES_MAX = 256 << 20
+_MADV_COLLAPSE = 25
 
 
 def prepare_for_forks(rehearsals: list[Callable[[], None] | None]) -> None:
@@ -32,6 +36,31 @@ def prepare_for_forks(rehearsals: list[Callable[[], None] | None]) -> None:
     with contextlib.suppress(AttributeError, OSError):
         _fill_pools()
         _fill_heap()
+
+
+def merge_pages() -> None:
+    """The kernel maps and unmaps the parts of a huge page in batches, even after a fork has written to some.
+
+    A branch must not call this, because it would copy the memory that it shares with its ancestors."""
+    libc, resident = ctypes.CDLL(None, use_errno=True), ctypes.create_string_buffer(_HUGE_PAGE_BYTES // mmap.PAGESIZE)
+    libc.madvise.argtypes = [ctypes.c_size_t, ctypes.c_size_t, ctypes.c_int]
+    libc.mincore.argtypes = [ctypes.c_size_t, ctypes.c_size_t, ctypes.c_char_p]
+    with contextlib.suppress(OSError):
+        if b"[never]" in read_bytes("/sys/kernel/mm/transparent_hugepage/enabled"):
+            return
+        for address in _huge_page_addresses():
+            # Merging allocates the missing pages.
+            is_full = libc.mincore(address, _HUGE_PAGE_BYTES, resident) == 0 and resident.raw.count(0) <= len(resident) // 16
+            if is_full and libc.madvise(address, _HUGE_PAGE_BYTES, _MADV_COLLAPSE) != 0 and ctypes.get_errno() == errno.ENOMEM:
+                return  # Each further try would compact the machine's memory again.
+
+
+def _huge_page_addresses() -> Iterator[int]:
+    for line in read_bytes("/proc/self/maps").splitlines():
+        addresses, permissions, _, _, inode, *_ = line.split()
+        start, end = (int(address, 16) for address in addresses.split(b"-"))
+        if permissions == b"rw-p" and inode == b"0" and end - start <= _MERGED_MAPPING_BYTES_MAX:
+            yield from range(start + -start % _HUGE_PAGE_BYTES, end - _HUGE_PAGE_BYTES + 1, _HUGE_PAGE_BYTES)
 
 
 def private_kb() -> int:

@@ -31,7 +31,7 @@ from typing import NoReturn
 
 from . import child
 from .clock import untraced
-from .memory import prepare_for_forks, private_kb
+from .memory import merge_pages, prepare_for_forks, private_kb
 from .paths import read_bytes
 from .preload import import_modules, without_native_exit_handlers
 from .session import resident_bytes
@@ -48,6 +48,7 @@ def serve(template: child.Template, entry: str, preload: list[str]) -> NoReturn:
         with without_native_exit_handlers():
             import_modules(preload)
     prepare_for_forks([template.rehearse, getattr(sys.modules.get(module), "rehearse", None)])
+    merge_pages()
     parent = _Parent(channel, template, null)
     channel.send(b"ready %d" % (resident_bytes() >> 10))
     parent.serve()
