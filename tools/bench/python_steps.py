@@ -25,28 +25,26 @@ from compare.on_tutti import Tutti, tutti_syntax
 from compare.system import Site, new_site
 
 FORKS_MAX = 3
-# Without Tutti, each step runs in a fork of an interpreter that has imported all libraries. So does an empty function.
+# Forks an interpreter that has imported all libraries: first for nothing, and then for the function of each step, without Tutti.
 FORKS = """import gc, marshal, os, resource, pandas, {libraries}
-empty, called = [], []
 def cpu_ms():
     return 1000 * sum(resource.getrusage(resource.RUSAGE_SELF)[:2] + resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
-def in_fork(function, times):
-    before = cpu_ms()
-    if not os.fork():
-        function()
-        os._exit(0)
-    assert os.wait()[1] == 0
-    times.append(cpu_ms() - before)
 def step(function):
     def call(*args):
-        in_fork(int, empty)
-        in_fork(lambda: os.write(writer, marshal.dumps(function(*args))), called)
+        if not os.fork():
+            os.write(writer, marshal.dumps(function(*args)))
+            os._exit(0)
+        assert os.wait()[1] == 0
         return marshal.loads(os.read(reader, 4096))
     return call
 reader, writer = os.pipe()
 gc.freeze()
+start = cpu_ms()
+for _ in range(200):
+    os.waitpid(os.fork() or os._exit(0), 0)
+middle = cpu_ms()
 {workflows}
-print(sum(empty) / len(empty), sum(called) / len(called))
+print((middle - start) / 200, cpu_ms() - middle)
 """
 
 
@@ -113,7 +111,8 @@ def main() -> int:
         step_ms = [measure_round(project, number, flows if number else warm_up, expected) for number in range(args.rounds + 1)][-1]
     syntax = dataclasses.replace(workloads.PLAIN_PYTHON, step_decorator="@step")
     program = FORKS.format(libraries=", ".join(workloads.LIBRARY_CALLS), workflows="".join(f"{flow.source(syntax)}{flow.name}()\n" for flow in flows))
-    fork_ms, call_ms = map(float, subprocess.check_output([python, "-I", "-"], input=program, text=True).split())
+    fork_ms, calls_ms = map(float, subprocess.check_output([python, "-I", "-"], input=program, text=True).split())
+    call_ms = calls_ms / sum(flow.step_count() for flow in flows)
     report(fork_ms=round(fork_ms, 1), fork_and_function_ms=round(call_ms, 1), step_in_forks=round(step_ms / fork_ms, 2), goal=FORKS_MAX)
     return int(step_ms > FORKS_MAX * fork_ms)
 
