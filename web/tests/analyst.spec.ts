@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import {
   button,
+  dialogButton,
   expect,
   expectAccessible,
   expectFitsPhone,
@@ -84,6 +85,10 @@ test('an analyst gets from an uploaded spreadsheet to a scheduled, mailed result
     await expectAccessible(page, { always: true });
     await expectFitsPhone(page);
     await button(page, 'Start now').click();
+    await expect(region(page, 'Plan')).toContainText(
+      /production.*orders in shop.*the table is new/,
+    );
+    await dialogButton(page, 'Start now').click();
     expectRows(await mailOf('copy_orders/1'), ORDERS);
   });
 
@@ -128,22 +133,26 @@ test('an analyst gets from an uploaded spreadsheet to a scheduled, mailed result
   await test.step('upload a corrected spreadsheet', async () => {
     const corrected = [['04109', 'Max', 7.5]];
     await page.goto(`${node.url}/w/copy_orders`);
-    await link(page, 'Open form').click();
+    await link(page, 'Upload a newer file').click();
     await page.getByLabel('Upload a file').setInputFiles(workbook('April.xlsx', corrected));
     await expect(region(page, 'Source')).toContainText('April.xlsx');
     await button(page, 'Save').click();
-    await expect(page.locator('.title')).toContainText('version 2');
+    await expect(region(page, 'Plan')).toContainText('Deletes all 3 rows');
+    await dialogButton(page, 'Save').click();
+    await expect(region(page, 'Start a run')).toContainText('Loads April.xlsx');
     await button(page, 'Start').click();
     expectRows(await mailOf('copy_orders/2'), corrected);
   });
 
-  await test.step('get an alert for a bad file of one run', async () => {
-    await page.goto(`${node.url}/w/copy_orders`);
+  await test.step('get an alert for a bad file', async () => {
+    await page.goto(`${node.url}/new?workflow=copy_orders`);
     await page
-      .getByLabel(/^source_file/)
+      .getByLabel('Upload a file')
       .setInputFiles(workbook('May.xlsx', [...ORDERS, ['04109', 'Max', 'twelve']]));
-    await expect(page.getByText('Uploaded May.xlsx')).toBeVisible();
-    await button(page, 'Start').click();
+    await expect(region(page, 'Source')).toContainText('May.xlsx');
+    await button(page, 'Save and start').click();
+    await expect(region(page, 'Plan')).toContainText(/would fail.*May.xlsx.*twelve/);
+    await dialogButton(page, 'Save and start without a plan').click();
     const alert = await mailOf('copy_orders/3');
     expect(alert).toMatchObject({ to: ['help@example.com'], subject: 'copy_orders failed' });
     expect(alert.lines.join()).toContain('twelve');

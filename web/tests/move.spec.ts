@@ -1,5 +1,14 @@
 import { readFile, writeFile } from 'node:fs/promises';
-import { button, expect, expectAccessible, expectFitsPhone, link, region, test } from './support';
+import {
+  button,
+  dialogButton,
+  expect,
+  expectAccessible,
+  expectFitsPhone,
+  link,
+  region,
+  test,
+} from './support';
 
 test('a file is previewed, loaded into a table and exported on a schedule @nightly', async ({
   page,
@@ -44,10 +53,11 @@ test('a file is previewed, loaded into a table and exported on a schedule @night
   await region(page, 'Columns').getByLabel('NULL markers').fill('n/a, -');
   await button(page, 'Preview the first rows').click();
   await expect(preview).toContainText('merge into the table orders by zip, day');
-  await expect(preview.getByRole('row', { name: /^day date day Add/i })).toBeVisible();
+  await expect(preview.getByRole('row', { name: /^day .*date Add/i })).toBeVisible();
   await expectAccessible(page);
   await expectFitsPhone(page);
   await button(page, 'Start now').press('Enter');
+  await dialogButton(page, 'Start now').click();
   await expect(page).toHaveURL('/w/copy_orders/1');
   await expect(region(page, 'Results')).toContainText(/80331Max.*2 rows/);
 

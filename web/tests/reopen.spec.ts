@@ -120,38 +120,6 @@ workflow:
   expect(await sourceOf(node, 'reads')).toBe(source.replace('SELECT 1', 'SELECT 2'));
 });
 
-test('the forms and the editor of an environment cannot change production', async ({ page }) => {
-  const node = await Node.launch();
-  try {
-    await node.call('POST', '/projects', { name: 'sales' });
-    await node.call('PUT', '/environments/sales@pr', { triggers: true });
-    await page.request.post(`${node.server}/api/v3/workflows/yaml`, {
-      headers: { user: 'ana', 'Tutti-Environment': 'sales@pr', 'Content-Type': 'application/yaml' },
-      data: written('sales.load'),
-      failOnStatusCode: true,
-    });
-    await page.goto(`${node.url}/new?workflow=env--sales--pr.sales.load`);
-    await expect(page.getByRole('alert')).toContainText('belongs to an environment');
-    await page.getByRole('link', { name: 'Open the YAML' }).click();
-    await expect(page.getByText('read-only here')).toBeVisible();
-    await expect(button(page, 'Copy as CLI')).toHaveAttribute('title', /--env '?sales@pr/);
-
-    await page.goto(`${node.url}/w/env--sales--pr.sales.load`);
-    await expect(region(page, 'Next starts')).toContainText('push it to sales@pr');
-    await expect(region(page, 'Next starts').getByRole('button')).toHaveCount(0);
-
-    for (const name of ['sales/db', 'env--sales--pr.sales/db'])
-      await node.call('POST', '/connections', { connection: { name, url: 'sqlite://' } });
-    await page.goto(`${node.url}/new/Sql`);
-    await expect(page.getByLabel('Connection').getByRole('option')).toHaveText([
-      'Choose…',
-      'sales/db (sqlite)',
-    ]);
-  } finally {
-    await node.stop();
-  }
-});
-
 test('a setting in a form means the same as in YAML', async ({ page, node }) => {
   const source = region(page, 'Source');
   await node.call('POST', '/connections', { connection: { name: 'same', url: 'sqlite://' } });

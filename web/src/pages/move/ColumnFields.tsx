@@ -44,6 +44,11 @@ export function writeColumnSettings(settings: ColumnSettings) {
   return copy;
 }
 
+export function withColumnType(settings: ColumnSettings, column: string, type: string) {
+  const others = (settings.columns ?? []).filter(([name]) => name !== column);
+  return { ...settings, columns: type ? [...others, [column, type] as Entry] : others };
+}
+
 export const repeatedColumn = (settings: ColumnSettings) =>
   Object.values(settings)
     .map((entries) => entries.map(([column]) => column))

@@ -1,3 +1,4 @@
+import type { Target } from '../new/jobForm';
 import { listTextIn, splitList, textIn, type Keys } from '../new/yamlPatch';
 
 /** The source or the target, as the form holds it. */
@@ -87,6 +88,19 @@ export function endpointOf(settings: Keys, defaultKind: Endpoint['kind']): Endpo
     values: Object.fromEntries(
       Object.entries(settings).map(([name, value]) => [name, listTextIn(value)]),
     ),
+  };
+}
+
+/** Nothing for a plain file, about which a preview cannot say what it has. */
+export function targetOf(to: Keys, mode = '', where = ''): Target | undefined {
+  const name = textIn(to.table || to.spreadsheet || (to.format === 'delta' && to.path));
+  if (!name) return undefined;
+  return {
+    connection: textIn(to.connection),
+    name,
+    isTable: !!to.table,
+    mode: mode || 'replace',
+    where,
   };
 }
 

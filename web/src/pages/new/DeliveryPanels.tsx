@@ -1,3 +1,4 @@
+import { ENVIRONMENT } from '../../lib/scope';
 import { TextField } from '../../ui/Field';
 import { Panel } from '../../ui/Panel';
 import { ScheduleFields } from '../../ui/ScheduleFields';
@@ -56,7 +57,7 @@ export function DeliveryPanels({ values, isNew, job: { hasRows, hasFiles }, chan
           <p className="pad soft">The triggers are set in the YAML.</p>
         )}
       </Panel>
-      <Panel title="Email" hint="Optional">
+      <Panel title="Email" hint={ENVIRONMENT ? `Not sent in ${ENVIRONMENT}` : 'Optional'}>
         <div className="form">
           {mailField(
             'result',

@@ -1,6 +1,7 @@
 import './new.css';
 import { useQuery } from '@tanstack/react-query';
 import { Page } from '../../frame/Page';
+import { cli } from '../../lib/cli';
 import { editorHref, workflowHref } from '../../lib/links';
 import { TYPES_WITHOUT_FORM } from '../../lib/steps';
 import { navigate, useSegments, useUrlQuery } from '../../lib/url';
@@ -81,9 +82,8 @@ export function CreatePage({ type }: Props) {
     <Page
       className="p-new tight"
       crumbs={[{ label: 'Workflows', href: '/w' }, { label: 'New' }]}
-      cli="tutti push workflow.yaml"
+      cli={cli('push', 'workflow.yaml')}
       live={false}
-      hasEnvironments
     >
       <div className="title">
         <h1>{chosen === TEMPLATES && type ? `Run ${type}` : chosen.title}</h1>

@@ -3,6 +3,16 @@ import type { Bundle } from './bundle';
 import type { ParamValues } from './paramValues';
 import type { Keys } from './yamlPatch';
 
+/** A table or sheet that a job changes. */
+export interface Target {
+  connection: string;
+  name: string;
+  /** SQL can read it. */
+  isTable: boolean;
+  mode: string;
+  where: string;
+}
+
 /** What the fields of a job amount to. */
 export interface JobDraft {
   /** The keys of the job, without its ID and type. */
@@ -11,6 +21,7 @@ export interface JobDraft {
   bundle?: Bundle;
   /** An optional file param that the job reads. */
   fileParam?: string;
+  target?: Target;
   connections?: unknown[];
   /** It is a Copy step, whose rows a mail can show. */
   hasRows?: boolean;
@@ -39,5 +50,7 @@ export interface JobForm<Values> {
   /** A new job has no keys. */
   read: (job: Keys, bundle?: Bundle) => Values;
   write: (values: Values) => JobDraft;
+  /** Declares the type of a column. An empty one removes the declaration. */
+  withType?: (values: Values, column: string, type: string) => Values;
   Fields: (props: FieldsProps<Values>) => ReactNode;
 }

@@ -25,10 +25,15 @@ function acceptsWarnings(hints: Finding[], notes: string[] = []) {
   return !text || confirm({ title: 'Review before saving', text, verb: 'Continue' });
 }
 
-/** Never replaces a workflow that exists. Returns nothing if the user cancels. */
-export async function create(id: string, text: string, bundle?: Bundle) {
+export async function checkNew(id: string, text: string) {
   const checked = await check(text);
   if (checked.base_version_id && !checked.unchanged) throw new NameTaken(id);
+  return checked;
+}
+
+/** Never replaces a workflow that exists. Returns nothing if the user cancels. */
+export async function create(id: string, text: string, bundle?: Bundle) {
+  const checked = await checkNew(id, text);
   if (!(await acceptsWarnings(checked.hints))) return undefined;
   await uploadBundle(id, bundle);
   return push(text, { expected_version: checked.base_version_id ?? 0 });

@@ -2,7 +2,6 @@ import { get } from '../../api/client';
 import { versionPath, workflowPath } from '../../api/routes';
 import { formStepOf } from '../../lib/steps';
 import { isStrict } from '../editor/documents';
-import { requireProduction } from '../editor/validation';
 import { downloadBundle } from './bundle';
 import { hasAliases, jobKeys, keysIn, textIn, workflowKeys, type Keys } from './yamlPatch';
 
@@ -27,7 +26,6 @@ export async function readStored(id: string) {
   const { text } = source;
   if (version.deployment || source.generated || source.language === 'python' || source.needs_files)
     throw noForm(id, 'its source is kept outside the server');
-  requireProduction(id);
   if (!isStrict(text)) throw noForm(id, 'it is not in the strict format');
   if (hasAliases(text)) throw noForm(id, 'it has YAML aliases');
   const keys = workflowKeys(text);

@@ -5,6 +5,7 @@ import {
   entriesOf,
   isFixed,
   isRequired,
+  parseValue,
   readParams,
   type Texts,
 } from '../../lib/params';
@@ -13,11 +14,11 @@ import { Panel } from '../../ui/Panel';
 import { ParamFields } from '../../ui/ParamFields';
 import { jobOf } from '../editor/documents';
 import { fieldsOf, type JobType } from '../editor/templates';
-import { isRunFile } from '../move/settings';
+import { isRunFile, targetOf } from '../move/settings';
 import { packFile, referenceTo, type Bundle } from './bundle';
 import type { FieldsProps, JobForm } from './jobForm';
 import { UploadField } from './UploadField';
-import { keysIn, type Keys } from './yamlPatch';
+import { keysIn, textIn, type Keys } from './yamlPatch';
 
 interface Values {
   jobType: JobType;
@@ -79,18 +80,33 @@ function ignoresUpload(values: Values) {
   );
 }
 
-function storesFiles(values: Values) {
-  const texts = effectiveTexts(values);
-  const path = texts['copy.to.path']?.replace(
-    /^\$\{?(\w+)\}?/,
-    (all, name: string) => texts[name] ?? all,
-  );
-  return (
-    values.jobType.settings.includes('notebook') ||
-    !!texts.output_files ||
-    (!texts.working_dir && isRunFile({ connection: texts['copy.to.connection'], path }))
+/** Puts the template's params in place of their references. */
+const resolved = (texts: Texts, text = '') =>
+  text.replace(/\$\$|\$\{?(\w+)\}?/g, (all, name: string = '') => texts[name] ?? all);
+
+/** A map of strings has one field for all its entries. */
+function entriesIn(text = '') {
+  try {
+    return keysIn(parseValue('STRING_MAP', text));
+  } catch {
+    return {};
+  }
+}
+
+function destinationOf(texts: Texts): Keys {
+  const map = entriesIn(texts['copy.to']);
+  return Object.fromEntries(
+    ['connection', 'table', 'spreadsheet', 'path', 'format'].map((name) => [
+      name,
+      resolved(texts, texts[`copy.to.${name}`] ?? textIn(map[name])),
+    ]),
   );
 }
+
+const storesFiles = ({ settings }: JobType, texts: Texts) =>
+  settings.includes('notebook') ||
+  !!texts.output_files ||
+  (!texts.working_dir && isRunFile(destinationOf(texts)));
 
 function Upload({ values, change }: Pick<FieldsProps<Values>, 'values' | 'change'>) {
   const { bundle, texts } = values;
@@ -204,10 +220,12 @@ export const templateForm = (jobType: JobType): JobForm<Values> => ({
     const keys = Object.entries(jobOf('', jobType, values, true).job).filter(
       ([key]) => key !== 'id' && key !== 'type',
     );
+    const all = effectiveTexts(state);
     return {
       keys: { ...Object.fromEntries(keys), bundle: referenceTo(bundle) },
       bundle,
-      hasFiles: storesFiles(state),
+      hasFiles: storesFiles(jobType, all),
+      target: targetOf(destinationOf(all), resolved(all, all['copy.mode']), all['copy.where']),
       defaultName: jobType.name.toLowerCase(),
       hasRows: jobType.settings.includes('copy') && 'copy' in fields,
       isInvalid: Object.keys(errors).length > 0 || ignoresUpload(state),

@@ -1,7 +1,8 @@
 import { useAllowed, useOwnGrants } from '../../api/permissions';
 import { useDebounced } from '../../lib/hooks';
+import { SCOPE } from '../../lib/scope';
 
-/** Adds the prefix of the user's team to an ID that the user could not create otherwise. */
+/** Adds the prefix of the selected project, or that of the user's team if the ID needs one. */
 export function useWorkflowId(id: string) {
   const prefixes = (useOwnGrants(true) ?? [])
     .filter(
@@ -9,6 +10,7 @@ export function useWorkflowId(id: string) {
     )
     .map(({ scope }) => scope.replace(/^namespace:/, '').replace(/^project:(.*)/, '$1.'));
   const isAllowed = useAllowed(['edit', `workflow:${useDebounced(id)}`]);
+  if (SCOPE.project) return id.startsWith(`${SCOPE.project}.`) ? id : `${SCOPE.project}.${id}`;
   return isAllowed || prefixes.some((prefix) => id.startsWith(prefix))
     ? id
     : (prefixes[0] ?? '') + id;

@@ -1,4 +1,5 @@
 import type { WorkflowDefinition } from '../../api/types';
+import { projectHref } from '../../lib/scope';
 
 export type Deployment = NonNullable<WorkflowDefinition['deployment']>;
 
@@ -14,7 +15,11 @@ export function DeployedFrom({ deployment }: { deployment: Deployment }) {
       ) : (
         <code>{path}</code>
       )}
-      , in deployment {number} of project {project}.{' '}
+      , in{' '}
+      <a className="link" href={projectHref(project, 'deployments')}>
+        deployment {number} of project {project}
+      </a>
+      .{' '}
       {retired
         ? 'The file was removed, so the workflow is retired.'
         : 'To change the workflow, edit the file and deploy the project.'}

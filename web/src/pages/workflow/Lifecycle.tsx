@@ -1,9 +1,10 @@
-import { account, get, request } from '../../api/client';
+import { get, isForbidden, request } from '../../api/client';
 import { ifWorkflowUnchanged } from '../../api/records';
 import { versionPath, workflowPath } from '../../api/routes';
 import type { WorkflowOverviewResponse } from '../../api/types';
+import { confirm } from '../../lib/feedback';
+import { sentence } from '../../lib/format';
 import { navigate } from '../../lib/url';
-import { nameOf } from '../../lib/users';
 import { ActionButton } from '../../ui/actions';
 import { Menu } from '../../ui/Menu';
 
@@ -21,7 +22,26 @@ export function Lifecycle({ overview }: { overview: WorkflowOverviewResponse }) 
   const { workflow_id: id, latest_version_id: latest } = overview;
   const route = workflowPath(id);
   const ifSameActive = { query: ifWorkflowUnchanged(overview, overview.active_version_id) };
-  const isOwner = account.get()?.user === nameOf(overview.properties_snapshot.owner);
+  const deactivate = async () => {
+    await request('PUT', `${route}/actions/deactivate`, ifSameActive);
+    return `Deactivated ${id}`;
+  };
+  async function remove() {
+    try {
+      await request('DELETE', route, { query: ifWorkflowUnchanged(overview, latest) });
+    } catch (error) {
+      if (!isForbidden(error) || !overview.active_version_id) throw error;
+      const text = `${sentence((error as Error).message)} A deactivated workflow starts no scheduled or triggered runs.`;
+      const agrees = await confirm({
+        title: `Deactivate ${id} instead?`,
+        text,
+        verb: 'Deactivate',
+      });
+      return agrees ? deactivate() : undefined;
+    }
+    navigate('/w');
+    return `Deleted ${id}`;
+  }
   return (
     <>
       {!overview.active_version_id && (
@@ -44,27 +64,19 @@ export function Lifecycle({ overview }: { overview: WorkflowOverviewResponse }) 
               text: `${await callersOf(id)}Its schedules and signals start no runs until you activate or push a version. Missed times are skipped, not queued.`,
               verb: 'Deactivate',
             })}
-            run={() =>
-              request('PUT', `${route}/actions/deactivate`, ifSameActive).then(
-                () => `Deactivated ${id}`,
-              )
-            }
+            run={deactivate}
           />
         )}
         <ActionButton
           className="danger"
           label="Delete…"
-          requires={isOwner ? undefined : ['admin', `workflow:${id}`]}
+          requires={['edit', `workflow:${id}`]}
           confirm={async () => ({
             title: `Delete ${id}?`,
             text: `${await callersOf(id)}All its versions, runs and logs are deleted permanently. Stop any queued or running runs first.`,
             verb: 'Delete workflow',
           })}
-          run={async () => {
-            await request('DELETE', route, { query: ifWorkflowUnchanged(overview, latest) });
-            navigate('/w');
-            return `Deleted ${id}`;
-          }}
+          run={remove}
         />
       </Menu>
     </>

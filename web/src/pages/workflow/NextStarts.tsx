@@ -2,7 +2,6 @@ import { useState } from 'react';
 import { useApi } from '../../api/queries';
 import { workflowPath } from '../../api/routes';
 import type { WorkflowDefinition } from '../../api/types';
-import { environmentOf } from '../../lib/filters';
 import { clock, day, relative } from '../../lib/format';
 import { signalHref } from '../../lib/links';
 import {
@@ -35,9 +34,7 @@ export function NextStarts({ version, latest }: Props) {
   const { workflow, metadata } = version;
   const { id, calendar, time_triggers: triggers = [] } = workflow;
   const source = useSource(id, metadata.workflow_version_id).data;
-  const env = environmentOf(id);
-  const isInFiles =
-    !!env || !!version.deployment || source?.language === 'python' || !!source?.needs_files;
+  const isInFiles = !!version.deployment || source?.language === 'python' || !!source?.needs_files;
   const isEditable = !!source && !isInFiles;
   const remove = async (position: number) =>
     (await (await loadEdits()).removeSchedule(version, latest, position))
@@ -89,9 +86,7 @@ export function NextStarts({ version, latest }: Props) {
         {calendar && <BusinessDays calendar={calendar} />}
         {isEditable && <NewSchedule version={version} latest={latest} />}
         {isInFiles && (
-          <p className="note">
-            To change the schedule, edit the source file and push it{env && ` to ${env}`}.
-          </p>
+          <p className="note">To change the schedule, edit the source file and push it.</p>
         )}
       </div>
     </Panel>

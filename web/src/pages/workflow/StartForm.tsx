@@ -1,22 +1,17 @@
-import { useRef, useState } from 'react';
-import { perform } from '../../api/actions';
-import { ApiError, get, newRequestId, request } from '../../api/client';
 import { useDenial } from '../../api/permissions';
-import { versionPath, workflowPath } from '../../api/routes';
-import type { Params, WorkflowDefinition, WorkflowOverviewResponse } from '../../api/types';
+import type { WorkflowDefinition, WorkflowOverviewResponse } from '../../api/types';
 import { cli } from '../../lib/cli';
 import { useCommands } from '../../lib/commands';
 import { plural } from '../../lib/format';
 import { valueText } from '../../lib/json';
-import { runHref } from '../../lib/links';
+import { formHref } from '../../lib/links';
 import { withForms } from '../../lib/paramForms';
-import { readRunParams, type Texts } from '../../lib/params';
-import { navigate } from '../../lib/url';
 import { TextField } from '../../ui/Field';
 import { Panel } from '../../ui/Panel';
 import { ParamFields } from '../../ui/ParamFields';
 import { ErrorNote } from '../../ui/states';
-import { brokenValidators } from './validators';
+import { useStart } from './useStart';
+import { useUpload } from './useUpload';
 
 /** What happens to a start now, unless it simply begins. */
 function outlook({
@@ -34,40 +29,21 @@ function outlook({
   return `A new run queues after ${plural(ahead, 'run')}.`;
 }
 
-/** RUN_TS for a date: its first scheduled time, or else the time that a daily backfill would use. */
-async function paramsForDate(id: string, date: string): Promise<Params> {
-  if (!date) return {};
-  for (const daily of [false, true]) {
-    const { runs } = await get(`${workflowPath(id)}/backfill`, {
-      from: date,
-      to: date,
-      daily,
-      // As in the calendar and the lists of runs, also for a schedule that selects by interval start.
-      by_run_time: true,
-    });
-    if (runs[0]) return { RUN_TS: { type: 'LONG', value: runs[0].run_ts } };
-  }
-  throw new Error(`${id} cannot run for ${date}.`);
-}
-
 export function StartForm({
   overview,
-  version: { workflow, metadata },
+  version,
 }: {
   overview: WorkflowOverviewResponse;
   version: WorkflowDefinition;
 }) {
+  const { workflow, metadata } = version;
   const { id } = workflow;
+  const upload = useUpload(version);
   const params = withForms(workflow);
-  const form = useRef<HTMLFormElement>(null);
-  // The same values keep their request id, so a second click starts no second run.
-  const [draft, setDraft] = useState(() => ({
-    texts: {} as Texts,
-    date: '',
-    requestId: newRequestId(),
-  }));
-  const [problems, setProblems] = useState<{ fields?: Texts; refusal?: unknown }>({});
-  const { values, errors } = readRunParams(params, draft.texts);
+  // The form of 0.4.0 added this param. Its file lasts for one run, and the next restores the old rows.
+  if (upload && workflow.param_schema?.source_file && params.source_file?.value === '')
+    delete params.source_file;
+  const { form, draft, change, values, problems, start, evaluate } = useStart(version, params);
   useCommands([
     {
       label: 'Start a run…',
@@ -76,33 +52,6 @@ export function StartForm({
     },
   ]);
 
-  const onError = (refusal: unknown) => {
-    const name = refusal instanceof ApiError && refusal.body.fields?.param;
-    if (typeof name !== 'string' || params[name]?.type === 'MAP') return setProblems({ refusal });
-    setProblems({ fields: { [name]: (refusal as ApiError).message } });
-  };
-  const submit = async (run: () => Promise<string>) => {
-    const fields = { ...errors, ...(await brokenValidators(workflow, values)) };
-    setProblems({ fields });
-    if (!Object.keys(fields).length) await perform({ run, onError });
-  };
-  const start = async () => {
-    const run_params = { ...(await paramsForDate(id, draft.date)), ...values };
-    const run = await request('POST', `${versionPath(id, 'default')}/actions/start`, {
-      query: { existing_ids: true, expected_version: metadata.workflow_version_id },
-      body: { initiator: { type: 'manual' }, request_id: draft.requestId, run_params },
-    });
-    // The answer to a second click must not fetch the user back.
-    if (form.current) navigate(runHref(run));
-    return `Started ${id}/${run.workflow_instance_id}`;
-  };
-  const evaluate = async () => {
-    const run_params = { ...(await paramsForDate(id, draft.date)), ...values };
-    await request('POST', `${versionPath(id, 'default')}/actions/validate-start`, {
-      body: { initiator: { type: 'manual' }, run_params },
-    });
-    return 'The params are valid; nothing was started';
-  };
   const command = cli(
     'run',
     id,
@@ -127,14 +76,24 @@ export function StartForm({
         className="form"
         onSubmit={(event) => {
           event.preventDefault();
-          submit(start).catch(onError);
+          start();
         }}
       >
+        {upload && (
+          <div className="row wrap">
+            <span className="cut" title={upload}>
+              Loads <b>{upload}</b>
+            </span>
+            <a className="btn small" href={formHref(id)}>
+              Upload a newer file
+            </a>
+          </div>
+        )}
         <ParamFields
           params={params}
           texts={draft.texts}
           errors={problems.fields}
-          onChange={(texts) => setDraft({ ...draft, texts, requestId: newRequestId() })}
+          onChange={(texts) => change({ texts })}
         />
         <TextField
           label="Run date"
@@ -145,7 +104,7 @@ export function StartForm({
           }
           type="date"
           value={draft.date}
-          onChange={(date) => setDraft({ ...draft, date, requestId: newRequestId() })}
+          onChange={(date) => change({ date })}
         />
         {!!problems.refusal && <ErrorNote error={problems.refusal} />}
         {!!problems.refusal && hasReference && (
@@ -162,12 +121,7 @@ export function StartForm({
           >
             Start
           </button>
-          <button
-            type="button"
-            className="btn"
-            disabled={!!denial}
-            onClick={() => submit(evaluate).catch(onError)}
-          >
+          <button type="button" className="btn" disabled={!!denial} onClick={evaluate}>
             Dry run
           </button>
         </div>

@@ -1,34 +1,24 @@
 import './workflow.css';
-import { request } from '../../api/client';
 import { useApi, useRenewOnChange } from '../../api/queries';
 import { versionPath, workflowPath } from '../../api/routes';
 import type { WorkflowDefinition, WorkflowOverviewResponse } from '../../api/types';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
-import { count, day } from '../../lib/format';
-import { editorHref, formHref, queryString, workflowHref } from '../../lib/links';
-import { pins, togglePin } from '../../lib/settings';
-import { formStepOf } from '../../lib/steps';
-import { useStore } from '../../lib/store';
+import { queryString, workflowHref } from '../../lib/links';
 import { useStoredId } from '../../lib/storedId';
 import { useSegments, useUrlQuery } from '../../lib/url';
-import { nameOf } from '../../lib/users';
-import { ActionButton } from '../../ui/actions';
 import { Description } from '../../ui/Description';
-import { reviewAction } from '../../ui/plan/RunActionDialog';
-import { ResumeButton } from '../../ui/Resume';
 import { Loaded } from '../../ui/states';
-import { Status } from '../../ui/status';
 import { Backfills } from '../calendar/Backfills';
 import { CalendarTab } from '../calendar/CalendarTab';
 import { DefinitionGraph } from './DefinitionGraph';
 import { DeployedFrom } from './DeployedFrom';
 import { Durations } from './Durations';
 import { Definition, Versions } from './history';
-import { Lifecycle } from './Lifecycle';
 import { NextStarts } from './NextStarts';
 import { RunGrid } from './RunGrid';
 import { StartForm } from './StartForm';
+import { Summary } from './Summary';
 
 /** A workflow that is deleted and pushed again repeats its version numbers, but not this time. */
 const revisionOf = (overview: WorkflowOverviewResponse) =>
@@ -100,84 +90,6 @@ export default function WorkflowPage() {
 interface Props {
   overview: WorkflowOverviewResponse;
   version: WorkflowDefinition;
-}
-
-function Summary({ overview, version: { metadata, deployment, workflow } }: Props) {
-  const { workflow_id: id, paused } = overview;
-  const { CREATED: queued = 0, IN_PROGRESS: running = 0 } = overview.nonterminal_instances ?? {};
-  const pinned = useStore(pins).split(' ').includes(id);
-  const text = `Owner ${nameOf(overview.properties_snapshot.owner)}, version ${metadata.workflow_version_id} of ${day(metadata.create_time)}`;
-  const pause = async () => {
-    await request('PUT', `${workflowPath(id)}/actions/pause`);
-    return 'New runs wait in the queue until you resume';
-  };
-  const stopAll = () =>
-    reviewAction({
-      title: `Stop all runs of ${id}?`,
-      verb: 'Stop all',
-      shown: {},
-      send: (options) => request('PUT', `${workflowPath(id)}/actions/stop`, options),
-      done: () => `The runs of ${id} are being stopped`,
-      // If new runs keep coming, each plan is outdated before it is applied.
-      regardless: 'Stop all, including new runs',
-    });
-  return (
-    <>
-      {running > 0 && (
-        <Status badge status="IN_PROGRESS">
-          {count(running)} running
-        </Status>
-      )}
-      {queued > 0 && (
-        <Status badge status="CREATED">
-          {count(queued)} queued
-        </Status>
-      )}
-      {paused && <Status badge status="PAUSED" />}
-      {!overview.active_version_id && (
-        <Status badge status="DISABLED">
-          No active version
-        </Status>
-      )}
-      <span className="soft cut" title={text}>
-        {text}
-      </span>
-      <div className="acts">
-        <button className="btn quiet" onClick={() => togglePin(id)}>
-          {pinned ? 'Unpin' : 'Pin'}
-        </button>
-        {running + queued > 1 && (
-          <ActionButton
-            label="Stop all…"
-            requires={['run', `workflow:${id}`]}
-            cli={cli('stop', id, '--all')}
-            shortcut
-            run={stopAll}
-          />
-        )}
-        {paused ? (
-          <ResumeButton id={id} shortcut />
-        ) : (
-          <ActionButton
-            label="Pause"
-            requires={['run', `workflow:${id}`]}
-            cli={cli('pause', id)}
-            shortcut
-            run={pause}
-          />
-        )}
-        {!deployment && formStepOf(workflow.steps) && (
-          <a className="btn" href={formHref(id)}>
-            Open form
-          </a>
-        )}
-        <a className="btn" href={editorHref(id)}>
-          {deployment ? 'Source' : 'Edit'}
-        </a>
-        <Lifecycle overview={overview} />
-      </div>
-    </>
-  );
 }
 
 function Runs({ overview, version }: Props) {

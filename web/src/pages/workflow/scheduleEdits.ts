@@ -5,7 +5,7 @@ import type { TimeTrigger, WorkflowDefinition } from '../../api/types';
 import { confirm } from '../../lib/feedback';
 import { toJson } from '../../lib/json';
 import type { ScheduleEntry } from '../../lib/schedule';
-import { plainMessage, push, requireProduction, validate } from '../editor/validation';
+import { plainMessage, push, validate } from '../editor/validation';
 import { withActivation, withoutSchedule, withSchedule } from './scheduleText';
 
 interface Precondition {
@@ -63,7 +63,6 @@ async function pushEdit(
   latest: number,
   edit: Edit,
 ) {
-  requireProduction(id);
   const version = metadata.workflow_version_id;
   const [stored, source] = await Promise.all([
     get(versionPath(id, version)),
