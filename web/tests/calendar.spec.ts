@@ -78,6 +78,9 @@ test('scheduled days without a run are missing from the first date on', async ({
   await node.push(
     'workflow: {id: leap_day, owner: dates, run_strategy: LAST_ONLY, schedule: {cron: "0 6 29 2 *", timezone: Asia/Tokyo}, jobs: [job: {id: a, type: noop}]}',
   );
+  await page.setViewportSize({ width: 1366, height: 650 });
+  await page.goto('/w/leap_day?tab=calendar');
+  await expect(page.locator('[aria-current=date]')).toBeInViewport();
   await page.goto('/w/leap_day?tab=calendar&month=2020-09');
   await link(page, 'Earlier').click();
   await expect(button(page, '2020-02-29: no runs')).toBeVisible();

@@ -23,7 +23,7 @@ const countsText = ({ counts }: Day) =>
     .flatMap(([name, n]) => (n ? `${n} ${name}` : []))
     .join(', ');
 
-/** Days by month. Dragging or Shift with the arrow keys selects a range. */
+/** Days by month, newest first. Dragging or Shift with the arrow keys selects a range. */
 export function Months({ days, onSelect }: { days: Day[]; onSelect: (range: DateRange) => void }) {
   const anchor = useRef<string>(undefined);
   const dragEnd = useRef<string>(undefined);
@@ -71,6 +71,7 @@ export function Months({ days, onSelect }: { days: Day[]; onSelect: (range: Date
         data-mark={mark}
         title={countsText(day) + (day.estimated ? ' (estimated)' : '')}
         aria-label={`${date}: ${word}`}
+        aria-current={date === today() ? 'date' : undefined}
         aria-pressed={!!range && range.from <= date && date <= range.to}
         tabIndex={date === tabStop ? 0 : -1}
         onFocus={() => setFocused(date)}
@@ -90,7 +91,7 @@ export function Months({ days, onSelect }: { days: Day[]; onSelect: (range: Date
   };
   return (
     <div className="months">
-      {[...new Set(days.map(({ date }) => date.slice(0, 7)))].map((month) => (
+      {[...new Set(days.map(({ date }) => date.slice(0, 7)))].reverse().map((month) => (
         <div key={month} className="month" role="group" aria-label={monthName(month)}>
           <h3>{monthName(month)}</h3>
           {WEEKDAYS.map((name) => (
