@@ -53,6 +53,7 @@ test('an on-call engineer goes from a late table to its repair @nightly', async 
   await link(page, 'daily_sales').click();
   await expect(page.locator('.why.bad')).toContainText('lacks us');
   await expect(region(page, 'Checks')).toContainText('expected at least 0');
+  await expect(region(page, 'Failed runs')).toContainText('shop.sales/2');
   await expect(region(page, 'Consumers')).toContainText('finance.revenue');
   await cell(3, 'failed').click();
   await expectAccessible(page, { always: true });
@@ -65,6 +66,7 @@ test('an on-call engineer goes from a late table to its repair @nightly', async 
   await cell(5, 'present').dragTo(cell(2, 'missing'));
   await run('Run 2 partitions…', 'Runs 1 missing and 1 failed keys');
   await expect(cell(2, 'present')).toBeVisible();
+  await expect(region(page, 'Why it is late')).toContainText('shop.sales has no open failure');
   await cell(1, 'missing').click();
   await run('Run 1 partition…', `${daysAgo(1)} us (missing)`);
   await expect(page.locator('.title .badge')).toHaveText('On time');
@@ -119,6 +121,11 @@ test('a table shows the version and the checks of a day, which can be withdrawn 
   await expect(region(page, 'Partitions')).toContainText(/2026-01-05 (missing, )?withdrawn/);
   await expect(region(page, 'Versions')).toContainText('withdrawn');
   await expect(page.locator('.title .badge')).toHaveText('No deadline');
+
+  await page.getByLabel('Only tables').click();
+  await expect(page.getByRole('group', { name: 'Lineage' }).getByRole('link')).toHaveCount(2);
+  await link(page, 'counts').click();
+  await expect(page.locator('main')).toContainText(/Feeds\s*stock/);
 });
 
 test('a grid of 50,000 partitions has few elements, and works by keyboard @nightly', async ({

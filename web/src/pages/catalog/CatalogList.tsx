@@ -1,9 +1,9 @@
 import type { CatalogEntry } from '../../api/types';
-import { useEnvironmentFilter } from '../../frame/EnvironmentSwitch';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { count, relative } from '../../lib/format';
 import { queryString, workflowHref } from '../../lib/links';
+import { ENVIRONMENT } from '../../lib/scope';
 import { setQuery, useUrlQuery } from '../../lib/url';
 import { CheckField } from '../../ui/Field';
 import { Pager, useSearchPage } from '../../ui/Pager';
@@ -69,9 +69,8 @@ function Row({ entry }: { entry: CatalogEntry }) {
 }
 
 export function CatalogList({ kind }: { kind: CatalogEntry['kind'] }) {
-  const { q, after, problems, env } = useUrlQuery();
+  const { q, after, problems } = useUrlQuery();
   const query = useSearchPage('/catalog', {
-    ...useEnvironmentFilter(),
     kind,
     q,
     problems: !!problems,
@@ -81,10 +80,9 @@ export function CatalogList({ kind }: { kind: CatalogEntry['kind'] }) {
   const hasCommand = kind === 'signal' && !problems;
   return (
     <Page
-      hasEnvironments
       className="p-signals p-catalog"
       crumbs={[{ label: 'Catalog' }]}
-      cli={hasCommand ? cli('lineage', env && '--env', env, q && '--match', q) : undefined}
+      cli={hasCommand ? cli('lineage', q && '--match', q) : undefined}
     >
       <div className="title">
         <h1>Catalog</h1>
@@ -93,7 +91,7 @@ export function CatalogList({ kind }: { kind: CatalogEntry['kind'] }) {
         {Object.values(TABS).map((tab) => (
           <a
             key={tab.path}
-            href={tab.path + queryString({ q, problems, env })}
+            href={tab.path + queryString({ q, problems })}
             aria-current={tab.title === title ? 'page' : undefined}
           >
             {tab.title}
@@ -132,7 +130,7 @@ export function CatalogList({ kind }: { kind: CatalogEntry['kind'] }) {
                 </table>
               ) : (
                 <Empty title={q || problems ? 'Nothing matches' : `No ${title.toLowerCase()} yet`}>
-                  {env && kind === 'dataset'
+                  {ENVIRONMENT && kind === 'dataset'
                     ? 'The catalog has only the signals of an environment.'
                     : help}
                 </Empty>

@@ -1,4 +1,4 @@
-import type { CatalogEntry, CatalogWorkflow } from '../../api/types';
+import type { CatalogEntry, CatalogWorkflow, Lineage } from '../../api/types';
 import { plural } from '../../lib/format';
 import { runHref, workflowHref } from '../../lib/links';
 import { hrefWith, useUrlQuery } from '../../lib/url';
@@ -8,6 +8,7 @@ import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
 import { Warnings } from '../../ui/Warnings';
 import { CheckItem } from './CheckItem';
+import { Diagnosis } from './Diagnosis';
 import { checksText, entryHref } from './entry';
 import { PartitionsPanel } from './PartitionsPanel';
 
@@ -87,8 +88,18 @@ function Links({ label, entries = [] }: { label: string; entries: CatalogEntry['
   );
 }
 
+/** The datasets that are made directly from the focus. */
+function outputsOf({ focus, nodes, edges }: Lineage) {
+  const fed = new Set(
+    edges.filter(({ from, kind }) => from === focus && kind === 'feeds').map(({ to }) => to),
+  );
+  return nodes
+    .filter(({ id }) => fed.has(id))
+    .map((node) => ({ ...node, kind: 'dataset' as const }));
+}
+
 /** The health of a signal or a table. A table has the partitions of its signals. */
-export function Overview({ entry }: { entry: CatalogEntry }) {
+export function Overview({ entry, lineage }: { entry: CatalogEntry; lineage?: Lineage }) {
   const { description, inputs, late, related, source_type } = entry;
   const none = entry.page_info ? 'None on this page.' : 'No workflow that you can view.';
   const chosen = useUrlQuery().signal ?? late?.signal;
@@ -98,6 +109,7 @@ export function Overview({ entry }: { entry: CatalogEntry }) {
     <>
       {description && <p className="description">{description}</p>}
       <Links label="Made from" entries={inputs} />
+      <Links label="Feeds" entries={lineage && outputsOf(lineage)} />
       <Links label={entry.kind === 'signal' ? 'Announces' : 'Announced by'} entries={related} />
       {late && (
         <div className="why bad">
@@ -107,6 +119,7 @@ export function Overview({ entry }: { entry: CatalogEntry }) {
           </p>
         </div>
       )}
+      {entry.status !== 'ok' && <Diagnosis entry={entry} lineage={lineage} />}
       {entry.incomplete && <Warnings texts={['Not all workflows and checks are listed']} />}
       {signals.length > 1 && (
         <nav className="tabs" aria-label="Partitions by signal">

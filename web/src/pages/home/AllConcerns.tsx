@@ -9,12 +9,12 @@ import { ConcernRow } from './ConcernRow';
 
 /** Everything that needs attention, in pages by workflow. */
 export function AllConcerns() {
-  const { owner, env, after } = useUrlQuery();
+  const { owner, after } = useUrlQuery();
   const query = useQuery({
-    queryKey: ['/attention', 'pages', { owner, env, after }],
+    queryKey: ['/attention', 'pages', { owner, after }],
     queryFn: async ({ signal }) => {
       const read = (cursor?: string | null) =>
-        get('/attention', { owner, env, all: true, first: 200, cursor }, signal);
+        get('/attention', { owner, all: true, first: 200, cursor }, signal);
       let page = await read(after);
       while (!page.elements.length && !page.incomplete && page.page_info?.has_next_page)
         page = await read(page.page_info.end_cursor);
@@ -24,6 +24,7 @@ export function AllConcerns() {
   return (
     <Panel
       title="Needs attention"
+      className="attention"
       aside={<a href={hrefWith({ all: '', after: '' })}>Show the worst first</a>}
     >
       <Loaded query={query}>

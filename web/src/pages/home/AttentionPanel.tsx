@@ -1,23 +1,19 @@
-import { useQuery, type UseQueryResult } from '@tanstack/react-query';
+import type { UseQueryResult } from '@tanstack/react-query';
 import { Fragment, type ReactNode } from 'react';
-import { get } from '../../api/client';
-import { mergeAllPages } from '../../api/pages';
-import { paused, useApi } from '../../api/queries';
-import type { Attention } from '../../api/types';
-import { plural } from '../../lib/format';
+import { useApi } from '../../api/queries';
+import type { Attention, FailureCauses } from '../../api/types';
+import { count, plural } from '../../lib/format';
 import { runsHref } from '../../lib/links';
-import { useStore } from '../../lib/store';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
 import { Empty, Loaded } from '../../ui/states';
 import { useSteadyRows } from '../../ui/steadyRows';
 import { approvalKey } from '../approvals/approvalKey';
-import { useAtState } from '../run/queries';
 import { ApprovalRow } from './ApprovalRow';
 import { CauseRow } from './CauseRow';
 import { concernKey } from './concernKey';
 import { ConcernRow } from './ConcernRow';
-import { mergeFailures } from './mergePages';
+import { useCauses } from './useCauses';
 
 /** The number of causes, of approvals and of other entries, until the user asks for all. */
 const ROWS_SHOWN = 8;
@@ -27,34 +23,25 @@ interface Row {
   render: (gone: boolean) => ReactNode;
 }
 
+function totalText(
+  { count: total, causes, page_info }: FailureCauses,
+  first: number,
+  isCut = false,
+) {
+  if (!total) return undefined;
+  const shown = causes.slice(0, first).reduce((sum, cause) => sum + cause.count, 0);
+  const bound = isCut && !page_info ? 'At least ' : '';
+  return `${bound}${plural(total, 'failed run')}, grouped by cause${shown < total ? `; ${count(shown)} shown` : ''}`;
+}
+
 export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) {
-  const { all, owner, env } = useUrlQuery();
+  const { all, owner } = useUrlQuery();
   const { elements = [], counts } = query.data ?? {};
   const first = all ? 200 : ROWS_SHOWN;
   const failures = elements.filter(({ kind }) => kind === 'failed');
-  // Grouping reads the steps of many runs, so it is repeated only when the failures change.
-  const summary = useAtState(
-    failures.length > 0 && '/failures',
-    [
-      counts?.attention,
-      ...failures.map((run) => `${concernKey(run)} ${run.end_time} ${run.count}`),
-    ].join(),
-    { owner, env, first },
-  );
-  const needsPages = !!all && !!summary.data?.incomplete;
-  const pages = useQuery({
-    enabled: needsPages,
-    queryKey: ['/failures', 'pages', { owner, env }],
-    queryFn: ({ signal }) =>
-      mergeAllPages(
-        (cursor) => get('/failures', { owner, env, first, all: true, cursor }, signal),
-        mergeFailures,
-      ),
-    refetchInterval: !useStore(paused) && 60_000,
-  });
-  const causes = needsPages && !pages.isPending ? pages : summary;
+  const causes = useCauses(failures, counts?.attention, first);
   const approvals = useApi('/approvals', {
-    query: { owner, env, first },
+    query: { owner, first },
     everyMs: 30_000,
   }).data;
   const others = elements.filter(
@@ -75,7 +62,6 @@ export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) 
     })),
   ];
   const { shown, area, notice } = useSteadyRows(rows, (row) => row.key);
-  const failedRuns = causes.data?.causes.flatMap(({ runs }) => runs).length;
   const hasMore =
     others.length > first ||
     (counts?.attention ?? 0) > elements.length ||
@@ -83,13 +69,10 @@ export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) 
     (causes.data?.causes.length ?? 0) > first ||
     approvals?.page_info.has_next_page;
   return (
-    <div {...(query.isPlaceholderData ? {} : area)}>
+    <div className="attention" {...(query.isPlaceholderData ? {} : area)}>
       <Panel
         title="Needs attention"
-        aside={
-          notice ||
-          (failedRuns ? `${plural(failedRuns, 'failed run')}, grouped by cause` : undefined)
-        }
+        aside={notice || (causes.data && totalText(causes.data, first, query.data?.incomplete))}
       >
         <Loaded query={query}>
           {({ incomplete }) => (
@@ -110,9 +93,7 @@ export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) 
                 <a
                   className="more"
                   href={
-                    all
-                      ? runsHref({ owner, env, status: 'failed,timed_out' })
-                      : hrefWith({ all: 1 })
+                    all ? runsHref({ owner, status: 'failed,timed_out' }) : hrefWith({ all: 1 })
                   }
                 >
                   {all ? 'Show all failed runs' : 'Show more'}

@@ -1,3 +1,4 @@
+import './attentionRow.css';
 import type { ReactNode } from 'react';
 import type { Kind } from '../../lib/status';
 

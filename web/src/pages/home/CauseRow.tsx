@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { request } from '../../api/client';
+import { get, request } from '../../api/client';
 import { useDenial, type Permission } from '../../api/permissions';
 import { runPath } from '../../api/routes';
 import type { AttentionEntry, FailedRun, RunFailureCause } from '../../api/types';
@@ -24,6 +24,19 @@ interface Props {
   /** The newest failure of each workflow, which names the top-level step. */
   failures: AttentionEntry[];
   gone: boolean;
+}
+
+/** The fix for one run is often another value, so a run with params gets their fields. */
+async function reviewRestart(failed: FailedRun) {
+  const { runtime_workflow } = await get(runPath(failed));
+  if (!Object.keys(runtime_workflow.params ?? {}).length)
+    return reviewBulk({ action: 'RESTART', runs: [failed] });
+  const [{ openRestartForm }, run] = await Promise.all([
+    import('../run/RestartWithParams'),
+    get(`${runPath(failed)}/progress`),
+  ]);
+  const place = { workflow: run.workflow_id, instance: run.workflow_instance_id, path: [] };
+  return openRestartForm({ place, run, superseded: false });
 }
 
 /** The open failures that have the same error, in any workflow. */
@@ -69,7 +82,9 @@ export function CauseRow({ cause, failures, gone }: Props) {
               className="small"
               label={only ? 'Restart' : `Restart ${plural(restartable.length, 'run')}`}
               disabled={!!denial}
-              run={() => reviewBulk({ action: 'RESTART', runs: restartable })}
+              run={() =>
+                only ? reviewRestart(only) : reviewBulk({ action: 'RESTART', runs: restartable })
+              }
             />
           )}
           <Menu className="small">

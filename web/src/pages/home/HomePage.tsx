@@ -1,11 +1,11 @@
 import { useApi } from '../../api/queries';
 import type { Attention, PlannedStarts } from '../../api/types';
-import { useEnvironmentFilter } from '../../frame/EnvironmentSwitch';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { filterFlags } from '../../lib/filters';
 import { clock, count, day, plural } from '../../lib/format';
 import { useNow } from '../../lib/hooks';
+import { SCOPE } from '../../lib/scope';
 import { userName } from '../../lib/settings';
 import { useStore } from '../../lib/store';
 import { setQuery, useUrlQuery } from '../../lib/url';
@@ -35,14 +35,50 @@ function headline({ counts, elements }: Attention, soon?: PlannedStarts) {
     .join(', ');
 }
 
-export default function HomePage() {
-  const { owner, all, env } = useUrlQuery();
+function OwnerFilter({ seen }: { seen: { owner?: string }[] }) {
+  const { owner } = useUrlQuery();
   const me = useStore(userName);
-  const filter = { owner, ...useEnvironmentFilter() };
+  const owners = [...new Set([me, owner, ...seen.map((each) => each.owner)])]
+    .filter(Boolean)
+    .sort();
+  return (
+    <select
+      className="field"
+      aria-label="Filter by owner"
+      value={owner ?? ''}
+      onChange={(event) => setQuery({ owner: event.target.value, after: '' })}
+    >
+      <option value="">All owners</option>
+      {owners.map((name) => (
+        <option key={name} value={name}>
+          {name === me ? `Mine (${name})` : name}
+        </option>
+      ))}
+    </select>
+  );
+}
+
+function useIsEmpty() {
+  const workflows = useApi(!SCOPE.project && '/workflows', {
+    query: { first: 1 },
+    live: false,
+  }).data;
+  const isEmpty =
+    workflows?.elements.length === 0 &&
+    !workflows.page_info.has_next_page &&
+    !workflows.missing_shards;
+  // Only an empty server is polled, for the first push.
+  useApi(isEmpty && '/workflows', { query: { first: 1 }, live: false, everyMs: 2000 });
+  return isEmpty;
+}
+
+export default function HomePage() {
+  const { owner, all } = useUrlQuery();
+  const filter = { owner };
   const now = useNow(10_000);
   const attention = useApi('/attention', {
     // Failures come first, and many of them can share one row.
-    query: { owner, env, first: all ? 200 : 50 },
+    query: { owner, first: all ? 200 : 50 },
     everyMs: 30_000,
     keep: true,
   });
@@ -56,29 +92,19 @@ export default function HomePage() {
     ...slowly,
   });
   const seen = [...(attention.data?.elements ?? []), ...(starts.data?.elements ?? [])];
-  const owners = [...new Set([me, owner, ...seen.map((each) => each.owner)])]
-    .filter(Boolean)
-    .sort();
-  const workflows = useApi(!env && '/workflows', { query: { first: 1 }, live: false }).data;
-  const isEmpty =
-    workflows?.elements.length === 0 &&
-    !workflows.page_info.has_next_page &&
-    !workflows.missing_shards;
-  // Only an empty server is polled, for the first push.
-  useApi(isEmpty && '/workflows', { query: { first: 1 }, live: false, everyMs: 2000 });
+  const isEmpty = useIsEmpty();
   if (isEmpty)
     return (
-      <Page className="p-home" crumbs={[{ label: 'Home' }]} cli="tutti init" hasEnvironments>
+      <Page className="p-home" crumbs={[{ label: 'Home' }]} cli="tutti init">
         {!!attention.data?.counts.attention && <AttentionPanel query={attention} />}
         <Welcome />
       </Page>
     );
   return (
     <Page
-      hasEnvironments
       className="p-home"
       crumbs={[{ label: 'Home' }]}
-      cli={cli('attention', ...filterFlags({ owner, env }))}
+      cli={cli('attention', ...filterFlags({ owner }))}
     >
       <div className="title">
         <h1>{attention.data ? headline(attention.data, soon) : 'Home'}</h1>
@@ -86,32 +112,22 @@ export default function HomePage() {
           <div className="row dim today">
             {day(now)}, {clock(now)}
           </div>
-          <select
-            className="field"
-            aria-label="Filter by owner"
-            value={owner ?? ''}
-            onChange={(event) => setQuery({ owner: event.target.value, after: '' })}
-          >
-            <option value="">All owners</option>
-            {owners.map((name) => (
-              <option key={name} value={name}>
-                {name === me ? `Mine (${name})` : name}
-              </option>
-            ))}
-          </select>
-          {!env && (
-            <a className="btn primary" href="/new">
-              New workflow
-            </a>
-          )}
+          {!SCOPE.project && <OwnerFilter seen={seen} />}
+          <a className="btn primary" href="/new">
+            New workflow
+          </a>
         </div>
       </div>
       <NoAccess />
       <UnfinishedBulkActions />
+      {all === 'pages' ? (
+        <AllConcerns />
+      ) : (
+        <AttentionPanel key={`${owner} ${all}`} query={attention} />
+      )}
       <TimelinePanel />
       <div className="cols">
-        <div key={`${owner} ${env}`}>
-          {all === 'pages' ? <AllConcerns /> : <AttentionPanel key={all} query={attention} />}
+        <div key={owner}>
           <RunningPanel filter={filter} counts={attention.data?.counts} />
         </div>
         <div>

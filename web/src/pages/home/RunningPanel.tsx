@@ -3,7 +3,7 @@ import type { QueryOf } from '../../api/routes';
 import type { Attention, RunSummary } from '../../api/types';
 import { count, duration, percent, plural } from '../../lib/format';
 import { useNow } from '../../lib/hooks';
-import { pageHref, runsHref, runHref, shownId } from '../../lib/links';
+import { runsHref, runHref, shownId } from '../../lib/links';
 import { Panel } from '../../ui/Panel';
 import { Empty, Loaded } from '../../ui/states';
 import { ProgressBar } from '../../ui/status';
@@ -110,17 +110,13 @@ export function RunningPanel({
               </table>
             ) : (
               <Empty title="Nothing is running">
-                Start one of the <a href={pageHref('/w', { env: filter.env })}>workflows</a>, or
-                give it a schedule.
+                Start one of the <a href="/w">workflows</a>, or give it a schedule.
               </Empty>
             )
           }
         </Loaded>
         {query.data?.page_info.has_next_page && others > 0 && (
-          <a
-            className="more"
-            href={runsHref({ owner: filter.owner, env: filter.env, status: 'running' })}
-          >
+          <a className="more" href={runsHref({ owner: filter.owner, status: 'running' })}>
             {plural(others, 'more run')}
           </a>
         )}

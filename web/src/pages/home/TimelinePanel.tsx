@@ -5,7 +5,6 @@ import { get } from '../../api/client';
 import { mergeAllPages } from '../../api/pages';
 import { useApi } from '../../api/queries';
 import type { RunTimeline, TimelineProject } from '../../api/types';
-import { plainId } from '../../lib/filters';
 import { clock, day, moment } from '../../lib/format';
 import { useSize } from '../../lib/hooks';
 import { workflowHref } from '../../lib/links';
@@ -55,8 +54,8 @@ function ProjectLanes(props: { project: TimelineProject; scale: Scale; startsOpe
     scale,
     startsOpen,
   } = props;
-  const { env, owner } = useUrlQuery();
-  const filter = { env, owner, since: useSpan() };
+  const { owner } = useUrlQuery();
+  const filter = { owner, since: useSpan() };
   const [isOpen, setOpen] = useState(startsOpen);
   const limit = useLimit(LANES_SHOWN);
   return (
@@ -81,7 +80,7 @@ function ProjectLanes(props: { project: TimelineProject; scale: Scale; startsOpe
               filter={{ ...filter, workflow: id }}
             >
               <a className="name cut" href={workflowHref(id)} title={id}>
-                {plainId(id, env).slice(name ? name.length + 1 : 0) || id}
+                {id.slice(name ? name.length + 1 : 0) || id}
               </a>
             </TimelineLane>
           );
@@ -149,11 +148,11 @@ function Chart({ timeline }: { timeline: RunTimeline }) {
 }
 
 export function TimelinePanel() {
-  const { env, owner, runs: shown } = useUrlQuery();
+  const { owner, runs: shown } = useUrlQuery();
   const span = useSpan();
   const [isLive, setLive] = useState(true);
   const showsAll = shown === 'all';
-  const filter = { env, owner, since: span, ahead: SPANS[span].ahead };
+  const filter = { owner, since: span, ahead: SPANS[span].ahead };
   const newest = useApi(!showsAll && '/runs/timeline', {
     query: filter,
     live: isLive,

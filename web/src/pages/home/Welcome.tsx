@@ -97,7 +97,7 @@ export function Welcome() {
         <ActionButton
           label="Create the sample project"
           className="primary"
-          requires={['edit', 'workflow:sample.orders']}
+          requires={['admin', 'cluster']}
           run={createSampleProject}
         />
       </section>

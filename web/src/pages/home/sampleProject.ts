@@ -1,6 +1,5 @@
-import { newRequestId, request } from '../../api/client';
-import { versionPath } from '../../api/routes';
-import { userName } from '../../lib/settings';
+import { get, newRequestId, request } from '../../api/client';
+import { segment, versionPath } from '../../api/routes';
 
 /** In the order of their pushes: the report has to listen before the orders are announced. */
 const DEFINITIONS = {
@@ -46,11 +45,15 @@ const DEFINITIONS = {
 
 /** Never replaces a workflow. */
 export async function createSampleProject() {
-  const owner = JSON.stringify(userName.get());
+  await get(`/projects/${segment('sample')}`).catch(() =>
+    request('POST', '/projects', {
+      body: { name: 'sample', description: 'Three workflows to explore' },
+    }),
+  );
   for (const [id, keys] of Object.entries(DEFINITIONS))
     await request('POST', '/workflows/yaml', {
       query: { expected_version: 0 },
-      body: `tutti: 2\nworkflow:\n  id: ${id}\n  owner: ${owner}${keys}`,
+      body: `tutti: 2\nworkflow:\n  id: ${id}${keys}`,
     });
   for (const id of ['sample.orders', 'sample.rates'])
     await request('POST', `${versionPath(id, 'active')}/actions/start`, {

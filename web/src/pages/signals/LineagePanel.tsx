@@ -3,6 +3,7 @@ import { valueText } from '../../lib/json';
 import { queryString, signalHref, usagesHref, workflowHref } from '../../lib/links';
 import { statusOf } from '../../lib/status';
 import { setQuery, useUrlQuery } from '../../lib/url';
+import { CheckField } from '../../ui/Field';
 import { Graph, type GraphNode } from '../../ui/Graph';
 import { Panel } from '../../ui/Panel';
 import { Empty } from '../../ui/states';
@@ -57,9 +58,17 @@ function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
   };
 }
 
-export function LineagePanel({ lineage }: { lineage: Lineage }) {
+function withOnlyTables(lineage: Lineage): Lineage {
+  const edges = lineage.edges.filter(({ kind }) => kind === 'feeds');
+  const linked = new Set(edges.flatMap(({ from, to }) => [from, to]));
+  return { ...lineage, edges, nodes: lineage.nodes.filter(({ id }) => linked.has(id)) };
+}
+
+export function LineagePanel({ lineage: whole }: { lineage: Lineage }) {
+  const { hops = '2', only } = useUrlQuery();
+  const tables = withOnlyTables(whole);
+  const lineage = only && tables.edges.length ? tables : whole;
   const { focus, nodes, edges, incomplete } = lineage;
-  const { hops = '2' } = useUrlQuery();
   const lines = edges.map(({ from, to, missing, disabled, last_time, kind, step_id }) =>
     missing
       ? { from, to, className: 'bad', label: 'missing' }
@@ -80,6 +89,13 @@ export function LineagePanel({ lineage }: { lineage: Lineage }) {
       hint={incomplete ? 'only the nearest are shown' : 'lines show their last event or their step'}
       aside={
         <>
+          {tables.edges.length > 0 && (
+            <CheckField
+              label="Only tables"
+              checked={!!only}
+              onChange={(checked) => setQuery({ only: checked ? 'tables' : '' })}
+            />
+          )}
           <i className="dashes" />
           missing
           <select

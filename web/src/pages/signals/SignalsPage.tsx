@@ -76,7 +76,7 @@ function LineagePage({ focus }: { focus: string }) {
           {isSignal && <Announce name={name} like={own?.last_event} className="" />}
         </div>
       </div>
-      {entry && <Overview entry={entry} />}
+      {entry && <Overview entry={entry} lineage={query.data} />}
       <Loaded query={query}>
         {(lineage) => (
           <>
