@@ -193,7 +193,8 @@ TEST_CASE("the pages of lineage have all files that a source watches") {
   source_names found;
   auto pages = 0;
   auto page = views::survey::lineage(w.reader(), {.focus = "source:in"}).value();
-  CHECK(!page.as_object().contains("next_cursors"));
+  const auto downstream = views::survey::lineage(w.reader(), {.cursor = "d::source:in"}).value();
+  CHECK(!downstream.as_object().contains("next_cursors"));
   for (; const auto* next = page.as_object().if_contains("upstream_cursors"); ++pages) {
     page = views::survey::lineage(w.reader(), {.cursor = next->at(0).as_string().c_str()}).value();
     CHECK(page.at("incomplete") == false);
