@@ -249,7 +249,7 @@ TEST_CASE("the later dates of a repair are listed as waiting for it") {
 }
 
 TEST_CASE("pages of any size have all stale runs") {
-  world w;
+  world w{true};
   let_jobs_end(w);
   std::set<std::string> expected;
   for (auto day = 0; day < 3; ++day)
