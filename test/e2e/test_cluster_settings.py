@@ -186,6 +186,15 @@ def test_members_without_options_keep_history_and_files(start_cluster, tmp_path)
     assert problems(node) == []
 
 
+def test_a_shorter_signal_retention_reaches_an_idle_signal(start_node):
+    node = start_node("--shards", 1)
+    for number in range(11):
+        node.ok("POST", "/signals", {"name": "idle", "params": {"number": number}})
+    assert node.get("/signals/idle/instances/1")["seq_id"] == 1
+    node.tutti("cluster", "set", "signal-retention=1s", "--force")
+    eventually(lambda: node.call("GET", "/signals/idle/instances/1").body == b"")
+
+
 def test_a_member_that_missed_a_change_waits_for_the_cluster(start_cluster):
     cluster = start_cluster("--shards", 1, size=2)
     cluster[0].tutti("cluster", "set", "run-retention=0s", "dead-after=1h")

@@ -343,7 +343,7 @@ def test_a_plain_pod_keeps_an_output_from_a_rotated_log_and_stores_its_log(start
 def test_a_plain_pod_warns_only_if_its_log_is_rotated_while_no_node_follows_it(start_node, space, template, shared):
     node = start_node(*space.options, *template, "--shards", 1)
     (shared / "output").write_text(OUTPUT)
-    wait = "touch /shared/$HOSTNAME.up; until [ -e /shared/down ]; do sleep 0.5; done"
+    wait = "touch /shared/`hostname`.up; until [ -e /shared/down ]; do sleep 0.5; done"
     scripts = (f"echo begun; sleep 10; {wait}; cat /shared/output; yes {'x' * 999} | head -n 11000", f"sleep 4; echo begun; sleep 15; {wait}")
     end = "; until [ -e /shared/continue ]; do sleep 0.5; done; echo done"
     runs = [Run(node, {"job": {"id": "a", "type": "kubernetes", "rows": 0, "kubernetes": {"image": SHELL_IMAGE, "entrypoint": script + end}}})

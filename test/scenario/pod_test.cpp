@@ -111,7 +111,7 @@ TEST_CASE("a pod warns if its log was rotated unseen, or may have been and a def
       update.phase = next;
       update.log_start = next == phase::running ? first : last;
       w.post(step_entity("wf", 1, 1, "a"), make_message(update));
-      w.pass(1);
+      w.settle();
     }
     CHECK(w.run() == "SUCCEEDED");
     return w.step_tells("a", "print the outputs last");

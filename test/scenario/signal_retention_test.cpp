@@ -78,6 +78,7 @@ TEST_CASE("a shorter retention reaches idle signals and triggers") {
       w.options().signal_retention_ms = kept_days * day * 1000;
       for (shard_no shard = 0; shard < w.options().shards; ++shard)
         w.post(census_entity(shard), make_message(resume_entity{}));
+      w.settle();
       w.pass(60);
     };
     w.options().signals_kept = 1;

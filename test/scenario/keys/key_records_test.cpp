@@ -481,6 +481,7 @@ TEST_CASE("a lower retention applies to the records of an idle workflow") {
     w.options().partition_retention_ms = 10 * keyed_day_s * 1000;
     for (shard_no shard = 0; shard < w.options().shards; ++shard)
       w.post(census_entity(shard), make_message(resume_entity{}));
+    w.settle();
     w.pass(4 * keyed_day_s);
     CHECK(w.planned(25, 25) == "done");
     w.pass(2 * keyed_day_s);
