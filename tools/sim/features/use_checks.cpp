@@ -2,6 +2,7 @@
 
 #include "runtime/access/reach.hpp"
 #include "runtime/access/rules.hpp"
+#include "runtime/engine/index/name_grams.hpp"
 #include "runtime/engine/index/uses.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -65,6 +66,15 @@ status compare_use_index(const engine::row_reader& shard) {
       outcome = error{ec::corrupt, "the index of uses has an obsolete row of " + id};
     return true;
   }));
+  auto grams = engine::name_gram_prefix(engine::name_kind::signal, {});
+  grams.pop_back();
+  TUTTI_TRY(
+    shard.scan(grams, engine::rows::range_of_prefix(grams).second, [&](std::string_view key, auto) {
+      const auto has_workflow = key[key.size() - 2] != '\0';
+      if (has_workflow && expected.keys.erase(std::string{key}) == 0)
+        outcome = engine::corrupt_row(key, {ec::corrupt, "the workflow does not use that signal"});
+      return true;
+    }));
   if (!expected.keys.empty())
     return engine::corrupt_row(*expected.keys.begin(), {ec::corrupt, "the index of uses lacks it"});
   return outcome;
