@@ -8,6 +8,7 @@ import { Frame } from './frame/Frame';
 import { lazyPage } from './frame/lazyPage';
 import { withScopeGuard } from './frame/scopeGuard';
 import { queryString } from './lib/links';
+import { SCOPE } from './lib/scope';
 import { browserHistory, segmentsOf } from './lib/url';
 import { Page } from './frame/Page';
 import HomePage from './pages/home/HomePage';
@@ -105,10 +106,11 @@ export const router = createRouter({
       '/cluster',
       lazyPage(() => import('./pages/cluster/ClusterPage')),
     ),
-    // Its URL always starts with a scope.
     page(
-      '/project/$',
-      lazyPage(() => import('./pages/project/ProjectPage')),
+      '/admin/project/$',
+      lazyPage(() =>
+        SCOPE.project ? import('./pages/project/ProjectPage') : import('./pages/admin/AdminPage'),
+      ),
     ),
     page(
       '/admin/$',

@@ -15,7 +15,7 @@ import { row, submit } from './support/admin';
 import { installed } from './support/node';
 import { deploy } from './support/projects';
 
-const STAGING = '/w/@sales:staging';
+const STAGING = '/@sales:staging';
 const STORED = 'env--sales--staging.';
 
 /** The same names in both places. Only production's objects have the word LIVE. */

@@ -31,7 +31,7 @@ test('a deployment is rolled back or promoted only as its plan showed', async ({
       (await node.get('/workflows/mill.daily/versions/active/source')).text;
     await push('mill', 'first');
     await push('mill', 'second');
-    await page.goto(`${node.url}/w/@mill/project`);
+    await page.goto(`${node.url}/@mill/admin/project`);
     await link(page, '1 updated').click();
     await expect(page.getByRole('list', { name: 'Updated' })).toContainText('mill.daily');
     await dialogButton(page, 'Close').click();

@@ -19,7 +19,7 @@ test('every route has a view', async () => {
   const hasView = (route: string) => {
     const pattern = route.replace(/\/\$$/, '(/.*)?').replace(/\$\w+/g, '[^/]+');
     return Object.values(VIEWS).some(([url]) =>
-      new RegExp(`^(/w/@sales)?${pattern}(\\?|$)`).test(url),
+      new RegExp(`^(/@sales)?${pattern}(\\?|$)`).test(url),
     );
   };
   expect(routes.filter((route) => !hasView(route))).toEqual([]);

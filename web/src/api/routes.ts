@@ -44,14 +44,10 @@ type ResponseOf<T> = T extends { responses: infer All } ? Content<All[keyof All]
 
 /** Empty values are left out. A number can be the string that the page's own URL has for it. */
 type QueryValue<T> = T | '' | null | (number extends T ? string : never);
-interface InEnvironment {
-  /** Sent as the header `Tutti-Environment`. */
-  env?: string;
-}
 type QueryParams<T> = T extends { parameters: { query?: infer Params } }
   ? [Params] extends [undefined]
     ? Record<string, never>
-    : { [Name in keyof Params]: QueryValue<Params[Name]> } & InEnvironment
+    : { [Name in keyof Params]: QueryValue<Params[Name]> }
   : never;
 
 /** An integer has 64 bits, so it can be a bigint. */

@@ -23,8 +23,6 @@ interface Props {
   help?: string;
   className?: string;
   live?: boolean;
-  /** Shows the environment switch. */
-  hasEnvironments?: boolean;
   children: ReactNode;
 }
 

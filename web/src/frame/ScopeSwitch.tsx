@@ -2,7 +2,7 @@ import { useEffect } from 'react';
 import { useEnvironments, useProjects } from '../api/projects';
 import { renewAll } from '../api/queries';
 import { hasEnvironments } from '../api/scoping';
-import { ENVIRONMENT, parseScope, SCOPE, switchScope } from '../lib/scope';
+import { ENVIRONMENT, parseScope, PROJECT_PAGE, SCOPE, switchScope } from '../lib/scope';
 import { browserHistory } from '../lib/url';
 
 /** The full names of the projects and environments to which the user can switch. */
@@ -24,7 +24,10 @@ export function useScopeNames() {
 export function switchTo(name: string) {
   const page = browserHistory().location.pathname.replace(/^\/(w|edit)\/.*/, '/w');
   const section = page.replace(/^\/s\/.*/, '/s');
-  switchScope(parseScope(name), !name && page.startsWith('/project') ? '/admin/projects' : section);
+  switchScope(
+    parseScope(name),
+    !name && page.startsWith(PROJECT_PAGE) ? '/admin/projects' : section,
+  );
 }
 
 export function ScopeSwitch() {

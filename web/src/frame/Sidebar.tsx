@@ -23,12 +23,12 @@ const PARENTS: Record<string, string> = {
   usages: 'catalog',
 };
 
-const PROJECT_PAGE = SCOPE.project ? 'project' : 'admin/projects';
+const PROJECT_SECTION = SCOPE.project ? 'admin/project' : 'admin/projects';
 
 export function Sidebar() {
   const section = useLocation({
     select: ({ pathname }) =>
-      pathname === `/${PROJECT_PAGE}` ? PROJECT_PAGE : pathname.split('/')[1],
+      `${pathname}/`.startsWith(`/${PROJECT_SECTION}/`) ? PROJECT_SECTION : pathname.split('/')[1],
   });
   const seesCluster = useMayView('cluster');
   const pinned = useStore(pins).split(' ').filter(Boolean);
@@ -76,7 +76,7 @@ export function Sidebar() {
         Catalog
       </a>
       <hr />
-      <a {...item(PROJECT_PAGE)}>
+      <a {...item(PROJECT_SECTION)}>
         <Icon name="folder" />
         {SCOPE.project ? 'Project' : 'Projects'}
       </a>

@@ -17,7 +17,7 @@ import {
   type Place,
   shownId,
 } from '../lib/links';
-import { SCOPE } from '../lib/scope';
+import { PROJECT_PAGE, SCOPE } from '../lib/scope';
 import { timeZone, toggleTheme } from '../lib/settings';
 import { browserHistory, navigate } from '../lib/url';
 import { ADMIN_TABS } from '../pages/admin/tabs';
@@ -53,7 +53,7 @@ const PAGES: Record<string, string> = {
   '/move': 'Move data',
   '/connections': 'Connections',
   '/secrets': 'Secrets',
-  ...(SCOPE.project && tabsOf('/project', PROJECT_TABS)),
+  ...(SCOPE.project && tabsOf(PROJECT_PAGE, PROJECT_TABS)),
   ...tabsOf('/admin', ADMIN_TABS),
   '/docs': 'Documentation',
 };

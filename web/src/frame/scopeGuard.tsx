@@ -11,9 +11,8 @@ import { Page } from './Page';
 /** Whether a page is available in the scope. An environment has none that affect production. */
 export const isInScope = (path: string) =>
   !ENVIRONMENT ||
-  !/^\/(cluster|admin\/(?!sources|breakpoints|$)|project\/(?!deployments|environments|$))/.test(
-    path,
-  );
+  !/^\/(cluster|admin)/.test(path) ||
+  /^\/admin(\/(sources|breakpoints|project(\/deployments|\/environments)?))?\/?$/.test(path);
 
 function Unavailable(props: { title: string; reason: string; children: ReactNode }) {
   return (

@@ -11,10 +11,3 @@ export const filterFlags = (filter: Query) =>
       return value === true ? [option] : value ? [option, String(value)] : [];
     }),
   );
-
-/** A stored ID without the prefix of the selected environment. */
-export const plainId = (id: string, env?: string) => (env ? id.replace(/^env--[^.]+\./, '') : id);
-
-/** `sales@pr-42` for `env--sales--pr-42.db`, and nothing for a name of production. */
-export const environmentOf = (name: string) =>
-  /^env--([^./]+)\./.exec(name)?.[1]?.replace('--', '@');

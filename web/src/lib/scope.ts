@@ -10,9 +10,8 @@ export interface Scope {
   environment: string;
 }
 
-/** Below a path for which the server sends the UI. No workflow ID has an `@`. */
-const ROOT = '/w/@';
-const SCOPED_PATH = new RegExp(`^${ROOT}([\\w-]*)(?::([^/?#]+))?(?:/+|(?=[?#]|$))`);
+/** `/@sales` or `/@sales:staging`. No path prefix has an `@`. */
+const SCOPED_PATH = /^\/@([\w-]*)(?::([^/?#]+))?(?:\/+|(?=[?#]|$))/;
 const STORED_NAME =
   /(^\/(?:w|s|edit)\/|[?&](?:name|workflow|prefix)=|[?&]focus=\w+(?::|%3A))env--([\w-]+?)--([\w-]+)\./;
 
@@ -26,10 +25,12 @@ export const scopeName = ({ project, environment }: Scope) =>
   [project, environment].filter(Boolean).join('@');
 
 export const scopedHref = ({ project, environment }: Scope, page = '/') =>
-  project || environment ? `${ROOT}${project}${environment && `:${environment}`}${page}` : page;
+  project || environment ? `/@${project}${environment && `:${environment}`}${page}` : page;
+
+export const PROJECT_PAGE = '/admin/project';
 
 export const projectHref = (name: string, tab?: string) =>
-  scopedHref(parseScope(name), tab ? `/project/${tab}` : '/project');
+  scopedHref(parseScope(name), tab ? `${PROJECT_PAGE}/${tab}` : PROJECT_PAGE);
 
 /** Earlier releases have `?env=`, and `?project=` on the pages for administrators. */
 function splitQuery(href: string) {

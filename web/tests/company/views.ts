@@ -88,7 +88,7 @@ export const VIEWS: Record<string, View> = {
   secrets: ['/secrets'],
   ...Object.fromEntries(Object.keys(ADMIN_TABS).map((tab) => [`admin-${tab}`, [`/admin/${tab}`]])),
   ...Object.fromEntries(
-    Object.keys(PROJECT_TABS).map((tab) => [`project-${tab}`, [`/w/@sales/project/${tab}`]]),
+    Object.keys(PROJECT_TABS).map((tab) => [`project-${tab}`, [`/@sales/admin/project/${tab}`]]),
   ),
   docs: ['/docs/guide/python'],
   'not-found': ['/w/absent'],

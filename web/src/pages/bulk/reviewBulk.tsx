@@ -67,7 +67,7 @@ export const bulkRequests = (
 
 function BulkDialog(props: BulkRequest & { onClose: () => void }) {
   const { action, runs, workflows, filter, onStored, onClose } = props;
-  const fields = scopedFilter({ ...filter });
+  const fields = scopedFilter(filter);
   const conditions = Object.entries(fields).filter(([, value]) => [value].flat().some(Boolean));
   const [takesActive, setTakesActive] = useState(false);
   const body = {

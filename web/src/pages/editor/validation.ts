@@ -3,7 +3,6 @@ import { newRequestId, request } from '../../api/client';
 import { versionPath, type QueryOf } from '../../api/routes';
 import type { Finding, Metadata, WorkflowCreateResponse } from '../../api/types';
 import { cli } from '../../lib/cli';
-import { environmentOf } from '../../lib/filters';
 import { useDebounced } from '../../lib/hooks';
 export interface RatedFinding extends Finding {
   severity: 'error' | 'warning';
@@ -58,13 +57,6 @@ export function fixOf(text: string, finding: Finding) {
   const insert = finding.suggestion;
   if (!insert || !finding.line || from === to) return undefined;
   return { label: `Use ${insert}`, text: text.slice(0, from) + insert + text.slice(to) };
-}
-
-/** The source of a workflow in an environment has the plain ID, so a push would change production. */
-export function requireProduction(id: string) {
-  const env = environmentOf(id);
-  if (env)
-    throw new Error(`${id} belongs to an environment. To change it, run tutti push --env ${env}.`);
 }
 
 export const pushCommand = (id: string) => cli('push', `${id}.yaml`);

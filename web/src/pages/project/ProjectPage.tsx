@@ -4,7 +4,7 @@ import { Page } from '../../frame/Page';
 import { isInScope } from '../../frame/scopeGuard';
 import { switchTo } from '../../frame/ScopeSwitch';
 import { cli, unscopedCli } from '../../lib/cli';
-import { SCOPE, scopeName } from '../../lib/scope';
+import { PROJECT_PAGE, SCOPE, scopeName } from '../../lib/scope';
 import { keyIn, useSegments } from '../../lib/url';
 import { RemoveButton, Tabs } from '../admin/parts';
 import { Dependents } from './Dependents';
@@ -49,7 +49,7 @@ export default function ProjectPage() {
   return (
     <Page
       className="p-admin p-project"
-      crumbs={[{ label: 'Project', href: '/project' }, { label: PROJECT_TABS[name] }]}
+      crumbs={[{ label: 'Project', href: PROJECT_PAGE }, { label: PROJECT_TABS[name] }]}
       {...tab}
     >
       <div className="title">
@@ -70,7 +70,7 @@ export default function ProjectPage() {
         )}
       </div>
       {record?.description && <p className="soft">{record.description}</p>}
-      <Tabs label="Parts" page="/project" tabs={PROJECT_TABS} current={name} />
+      <Tabs label="Parts" page={PROJECT_PAGE} tabs={PROJECT_TABS} current={name} />
       <Content />
     </Page>
   );
