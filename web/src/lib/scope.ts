@@ -29,8 +29,11 @@ export const scopedHref = ({ project, environment }: Scope, page = '/') =>
 
 export const PROJECT_PAGE = '/admin/project';
 
-export const projectHref = (name: string, tab?: string) =>
-  scopedHref(parseScope(name), tab ? `${PROJECT_PAGE}/${tab}` : PROJECT_PAGE);
+/** The page of `sales` or `sales@staging`. That of the selected project keeps the environment. */
+export function projectHref(name: string, tab?: string) {
+  const scope = name === SCOPE.project ? SCOPE : parseScope(name);
+  return scopedHref(scope, tab ? `${PROJECT_PAGE}/${tab}` : PROJECT_PAGE);
+}
 
 /** Earlier releases have `?env=`, and `?project=` on the pages for administrators. */
 function splitQuery(href: string) {
