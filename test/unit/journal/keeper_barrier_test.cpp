@@ -15,7 +15,7 @@ std::uint64_t ask_for_limit(keeper_world& w, const std::string& tag) {
 }
 
 void commit_one_slowly(keeper_world& w) {
-  w.pass(30);
+  w.pass(150); // A batch waits up to 100 ms for a step that is deciding.
   if (!w.proposals.empty())
     w.commit();
 }
