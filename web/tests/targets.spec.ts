@@ -162,6 +162,31 @@ test('a workflow from the form of 0.4.0 keeps its file param, and the latest upl
   );
 });
 
+test('the form of a template looks at the table that its param names @nightly', async ({
+  page,
+}) => {
+  sql('CREATE TABLE stock AS SELECT 1 AS n UNION SELECT 2');
+  const strings = (value: object) => ({ type: 'STRING_MAP', value });
+  const copy = {
+    from: strings({ connection: 'sales.db', query: 'SELECT 3 AS n' }),
+    to: strings({ connection: 'sales.db', table: '${table}' }),
+    mode: { type: 'STRING', value: 'replace' },
+  };
+  const params = { table: { type: 'STRING', value: 'other' }, copy: { type: 'MAP', value: copy } };
+  await node.call('POST', '/job-templates', {
+    owner: 'data',
+    status: 'stable',
+    support: '#data',
+    definition: { job_type: 'refill', step_type: 'Copy', params },
+  });
+  await page.goto(`${node.url}/new/refill`);
+  await page.getByLabel(/^table/).fill('stock');
+  await button(page, 'Start now').click();
+  await expect(region(page, 'Plan')).toContainText(/stock in sales.db.*Deletes all 2 rows/);
+  await confirmRun(page, 'Start now');
+  expect(sql('SELECT n FROM stock')).toEqual([3]);
+});
+
 test('an owner deletes a workflow, and another editor can deactivate it @nightly', async ({
   page,
 }) => {

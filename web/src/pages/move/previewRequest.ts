@@ -1,12 +1,13 @@
 import { parse } from 'yaml';
-import type { Params, PreviewRequest } from '../../api/types';
+import type { PreviewRequest } from '../../api/types';
+import type { WorkflowDraft } from '../new/useWorkflowDraft';
 import { jobKeys, keysIn, textIn } from '../new/yamlPatch';
 
 /** The job is read from the YAML, so that the preview includes the options without a field. */
-export function previewRequestOf(yaml: string, params: Params, mayUseTarget: boolean) {
-  const document = keysIn(parse(yaml, { intAsBigInt: true }));
+export function previewRequestOf(draft: WorkflowDraft, mayUseTarget: boolean) {
+  const document = keysIn(parse(draft.text, { intAsBigInt: true }));
   const job = jobKeys(keysIn(document.workflow));
-  const longForms = Object.entries(params).map(([name, { type, value, expression }]) => [
+  const longForms = Object.entries(draft.params).map(([name, { type, value, expression }]) => [
     name,
     { type, value, expression },
   ]);
@@ -24,7 +25,7 @@ export function previewRequestOf(yaml: string, params: Params, mayUseTarget: boo
   const type = textIn(job.sub_type ?? job.type);
   const template = /^(copy)?$/i.test(type) ? undefined : type;
   const request: PreviewRequest = {
-    from: keysIn(from),
+    from: keysIn(from ?? draft.job.inheritedSource),
     // A template may require its target. Otherwise, the target can still be incomplete.
     copy: template ? settings : { ...own, evolve },
     template,

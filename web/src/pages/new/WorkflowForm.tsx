@@ -28,7 +28,7 @@ export function WorkflowForm<Values>(props: FormProps<Values>) {
   const { withType } = form;
   const load: Load = {
     workflow: id,
-    request: previewRequestOf(draft.text, draft.params, mayUseTarget),
+    request: previewRequestOf(draft, mayUseTarget),
     bundle: job.bundle,
     setType: withType && ((column, type) => setFields((before) => withType(before, column, type))),
   };

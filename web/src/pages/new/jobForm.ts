@@ -22,6 +22,8 @@ export interface JobDraft {
   /** An optional file param that the job reads. */
   fileParam?: string;
   target?: Target;
+  /** For a preview, which needs a `from`. An empty one does not merge into a map of strings. */
+  inheritedSource?: Keys;
   connections?: unknown[];
   /** It is a Copy step, whose rows a mail can show. */
   hasRows?: boolean;

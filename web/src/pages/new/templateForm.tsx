@@ -221,11 +221,13 @@ export const templateForm = (jobType: JobType): JobForm<Values> => ({
       ([key]) => key !== 'id' && key !== 'type',
     );
     const all = effectiveTexts(state);
+    const { connection, path } = entriesIn(all['copy.from']);
     return {
       keys: { ...Object.fromEntries(keys), bundle: referenceTo(bundle) },
       bundle,
       hasFiles: storesFiles(jobType, all),
       target: targetOf(destinationOf(all), resolved(all, all['copy.mode']), all['copy.where']),
+      inheritedSource: { connection, path },
       defaultName: jobType.name.toLowerCase(),
       hasRows: jobType.settings.includes('copy') && 'copy' in fields,
       isInvalid: Object.keys(errors).length > 0 || ignoresUpload(state),

@@ -89,6 +89,8 @@ export function LineagePanel({ lineage: whole }: { lineage: Lineage }) {
       hint={incomplete ? 'only the nearest are shown' : 'lines show their last event or their step'}
       aside={
         <>
+          <i className="dashes" />
+          missing
           {tables.edges.length > 0 && (
             <CheckField
               label="Only tables"
@@ -96,8 +98,6 @@ export function LineagePanel({ lineage: whole }: { lineage: Lineage }) {
               onChange={(checked) => setQuery({ only: checked ? 'tables' : '' })}
             />
           )}
-          <i className="dashes" />
-          missing
           <select
             className="field"
             aria-label="Lineage depth"
