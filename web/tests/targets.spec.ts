@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import {
   button,
   dialogButton,
-  expect,
+  expect as baseExpect,
   expectAccessible,
   expectFitsPhone,
   link,
@@ -15,6 +15,10 @@ import {
 } from './support';
 import { installed } from './support/node';
 import { makeToken } from './support/tokens';
+
+// A plan waits for two Python steps.
+const expect = baseExpect.configure({ timeout: 90_000 });
+test.use({ actionTimeout: 90_000 });
 
 const PYTHON = installed('data', 'python');
 const orders = (rows: number) => `CREATE TABLE orders AS
