@@ -53,12 +53,12 @@ void use_slow_lane(keeper_world& x, std::vector<params::slow_work>& lane) {
                       [&lane](params::slow_work work) { lane.push_back(std::move(work)); }});
 }
 
-/// The job of step `a` has ended well.
-wire::request end_of_job(const keeper_world& x) {
+/// A job, by default that of step `a`, has ended well.
+wire::request end_of_job(const keeper_world& x, std::size_t order = 0) {
   engine::job_update news;
-  news.step_uuid = std::get<engine::launch_job>(*x.orders.at(0).what).step_uuid;
+  news.step_uuid = std::get<engine::launch_job>(*x.orders.at(order).what).step_uuid;
   news.phase = engine::job_update::phase_type::ended;
-  return {x.orders.at(0).step, engine::make_message(news), 0};
+  return {x.orders.at(order).step, engine::make_message(news), 0};
 }
 
 engine::message_ptr restart_of_step(const std::string& id) {
@@ -475,10 +475,12 @@ TEST_CASE("idle entities with a large definition are evicted only above the node
     is_evicted = true;
   }
   x.lead();
-  x.start(twenty_steps(R"("description":")" + std::string(1000, 'd') + "\"," + short_sleep));
+  x.start(twenty_steps(R"("description":")" + std::string(1000, 'd') + R"(","type":"Shell",
+                       "params":{"command":{"type":"STRING","value":"true"}})"));
   CHECK((x.deps.counters->active.load() < 20) == is_evicted);
   CHECK((x.deps.counters->large_entity_bytes.load() == 0) == is_evicted);
-  x.pass(5000);
+  for (std::size_t job = 0; job < 20; ++job)
+    x.tell(end_of_job(x, job));
   CHECK(x.run_status() == "SUCCEEDED");
   x.lead();
   CHECK(x.deps.counters->large_entity_bytes.load() == 0);
