@@ -23,6 +23,7 @@ import sys
 import tempfile
 import threading
 import time
+import uuid
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
@@ -89,6 +90,10 @@ class Installation(nodes.Cluster):
     def wait_until_whole(self, patience: int = 900) -> None:
         if len(self.nodes) > 1:
             super().wait_until_whole(patience)
+            previous = None
+            while (leaders := [node["leads"] for node in self.look()["nodes"]]) != previous:
+                previous = leaders
+                time.sleep(3)
 
     def close(self) -> None:
         for node in self.up():
@@ -96,28 +101,35 @@ class Installation(nodes.Cluster):
 
     def post_all(self, requests: Iterable[Request]) -> None:
         """One thread keeps a request open on each connection, which costs far less than a thread for each."""
-        links = [nodes.Link(self.nodes[n % len(self.nodes)].address, STALL_S, self.admin) for n in range(CONNECTIONS)]
+        members = itertools.cycle(self.nodes)
         sent: collections.deque[tuple[nodes.Link, str, str]] = collections.deque()
+
+        def connect() -> nodes.Link:
+            return nodes.Link(next(members).address, STALL_S, self.admin)
 
         def finish_oldest() -> nodes.Link:
             link, path, body = sent.popleft()
-            status, text = link.receive()
             deadline = time.monotonic() + STALL_S
-            while status in (429, 503) and time.monotonic() < deadline:
+            while True:
+                try:
+                    status, text = link.receive()
+                except ConnectionError as error:  # It was idle for too long while another one retried.
+                    status, text = 503, str(error).encode()
+                if status == 200:
+                    return link
+                if status not in (408, 429, 503) or time.monotonic() > deadline:
+                    sys.exit(f"POST {path}: {status} {text[:500]!r}")
+                link.close()
                 time.sleep(0.05)
-                status, text = link.post(path, body)
-            if status != 200:
-                sys.exit(f"POST {path} {body}: {status} {text[:500]!r}")
-            return link
+                link = connect()
+                link.send(path, body)
 
         for path, body in requests:
-            link = links[len(sent)] if len(sent) < len(links) else finish_oldest()
+            link = connect() if len(sent) < CONNECTIONS else finish_oldest()
             link.send(f"/api/v3/{path}", body)
             sent.append((link, f"/api/v3/{path}", body))
         while sent:
-            finish_oldest()
-        for link in links:
-            link.close()
+            finish_oldest().close()
 
     def cpu_ms(self) -> float:
         return 1000 * sum(nodes.cpu_seconds(node.process) for node in self.nodes)
@@ -163,7 +175,8 @@ class Installation(nodes.Cluster):
         figures: Figures = {f"{unit}s": count}
         before, start, client_s = self.totals(), time.monotonic(), time.process_time()
         yield figures
-        figures |= {"seconds": time.monotonic() - start, "client_cpu_s": time.process_time() - client_s}
+        figures.setdefault("seconds", time.monotonic() - start)
+        figures["client_cpu_s"] = time.process_time() - client_s
         idle_share = self.wait_until_idle()
         figures |= {f"{total}_per_{unit}": (value - before[total]) / count for total, value in self.totals().items()}
         tables = pathlib.Path(self.folder).glob("node*/store/**/*.sst")
@@ -221,8 +234,8 @@ class Workload:
         chains = 2 * self.workflows(9, 10)
         before = self.site.metrics()[SUCCEEDED]
         with self.site.phase("steps", "step", CHAIN_STEPS * len(chains)) as figures, self.other_users(figures):
-            self.site.post_all((f"workflows/{project}.load_{index}/versions/active/actions/start", '{"initiator": {"type": "MANUAL"}}')
-                               for project, index in chains)
+            self.site.post_all((f"workflows/{project}.load_{index}/versions/active/actions/start",
+                                json.dumps({"initiator": {"type": "MANUAL"}, "request_id": str(uuid.uuid4())})) for project, index in chains)
             self.site.wait_for(SUCCEEDED, before + len(chains))
 
     def deploy(self) -> None:
@@ -250,7 +263,9 @@ class Workload:
         with concurrent.futures.ThreadPoolExecutor() as pool:
             users = {"page": pool.submit(repeat, lambda: self.read(next(pages), self.member), 1), "deployment": pool.submit(repeat, self.deploy, 15)}
             try:
+                start = time.monotonic()
                 yield
+                figures["seconds"] = time.monotonic() - start  # Without the wait for the last deployment.
             finally:
                 done.set()
         for name, user in users.items():

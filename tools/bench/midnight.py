@@ -160,9 +160,15 @@ def run_single_node(args: argparse.Namespace, directory: str) -> dict[str, float
             node.kill()
 
 
+def run(args: argparse.Namespace) -> dict[str, float]:
+    with tempfile.TemporaryDirectory(prefix="tutti-midnight-", ignore_cleanup_errors=True) as directory:
+        return run_cluster(args, directory) if args.members > 1 else run_single_node(args, directory)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--bin", default="build/release/bin")
+    parser.add_argument("--baseline", help="the programs to compare the CPU time with, built with the same preset")
     parser.add_argument("--schedules", type=int, default=50_000)
     parser.add_argument("--lead", type=int, default=90, help="seconds for the pushes")
     parser.add_argument("--step", choices=STEPS, default="noop", help="shell steps wait for a process slot")
@@ -174,8 +180,10 @@ def main() -> None:
     asked = parser.parse_args()
     if asked.members > 1 and (asked.down or asked.restart or asked.param_bytes):
         parser.error("--down, --restart and --param-bytes apply only to a single node")
-    with tempfile.TemporaryDirectory(prefix="tutti-midnight-", ignore_cleanup_errors=True) as folder:
-        seen = run_cluster(asked, folder) if asked.members > 1 else run_single_node(asked, folder)
+    seen = run(asked)
+    if asked.baseline:
+        asked.bin = asked.baseline
+        seen["cpu_ratio_to_baseline"] = round(seen["cpu_ms_per_firing"] / run(asked)["cpu_ms_per_firing"], 2)
     print(json.dumps(seen))
     if any(value > asked.limit_mb for name, value in seen.items() if name.endswith("_mb")):
         sys.exit(f"the node needed more than {asked.limit_mb} MB")

@@ -122,9 +122,9 @@ class Link:
 
 
 class Cluster:
-    def __init__(self, program, folder, options, seats=None):
+    def __init__(self, program, folder, options, seats=None) -> None:
         self.program, self.folder, self.options = program, folder, list(options)
-        self.nodes = []
+        self.nodes: Any = []
         try:
             for seat in seats or loopback_seats(3):
                 self.add(seat)
@@ -134,7 +134,7 @@ class Cluster:
                 x.kill()
             raise
 
-    def add(self, seat):
+    def add(self, seat) -> None:
         """Starts one more node, which joins those that are there."""
         more = list(self.options)
         if self.nodes:
@@ -147,7 +147,7 @@ class Cluster:
         node.start()
         self.nodes.append(node)
 
-    def up(self):
+    def up(self) -> Any:
         return [x for x in self.nodes if x.process]
 
     def any(self, method, path, body=None, kind="application/json", patience=30):
@@ -166,10 +166,10 @@ class Cluster:
             time.sleep(0.05)
         sys.exit(f"{method} {path} is not answered: {last}")
 
-    def look(self):
+    def look(self) -> Any:
         return json.loads(self.any("GET", "/api/v3/cluster")[1])
 
-    def wait_until_whole(self, patience=120):
+    def wait_until_whole(self, patience=120) -> None:
         until = time.monotonic() + patience
         while time.monotonic() < until:
             seen = self.look()
