@@ -43,7 +43,7 @@ const TABS = {
 };
 
 export default function ProjectPage() {
-  const name = keyIn(TABS, useSegments()[0]) ?? 'deployments';
+  const name = keyIn(TABS, useSegments()[1]) ?? 'deployments';
   const { Content, ...tab } = TABS[name];
   const record = useProjects().data?.elements.find((each) => each.name === project);
   return (
