@@ -187,7 +187,7 @@ result<T> owned_store::record_health(result<T> outcome) {
 
 /// Reading the marker must not hide that it cannot be written.
 template <class T>
-result<T> owned_store::record_if_failed(result<T> outcome) {
+result<T> owned_store::record_if_failed(const result<T>& outcome) {
   return outcome ? outcome : record_health(outcome);
 }
 

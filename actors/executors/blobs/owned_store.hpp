@@ -66,7 +66,7 @@ private:
   result<T> record_health(result<T> outcome);
 
   template <class T>
-  result<T> record_if_failed(result<T> outcome);
+  result<T> record_if_failed(const result<T>& outcome);
 
   std::unique_ptr<markable_store> store_;
   owner_deps deps_;

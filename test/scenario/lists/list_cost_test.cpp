@@ -82,7 +82,7 @@ TEST_CASE("with twenty times as many projects, a list reads at most twice as muc
     auto many = reads_of_lists(large, cases[at].first, cases[at].second);
     if (at == 0) {
       // A row for each group, and two for its failing workflow.
-      CHECK(many.extract("groups").mapped() <= 4 * 60 + few.at("groups"));
+      CHECK(many.extract("groups").mapped() <= 4UL * 60 + few.at("groups"));
       // Beyond the 200 workflows whose triggers are followed, a start costs only its index row.
       CHECK(many.extract("starts").mapped() <= 3 * 200 + 480 + few.at("starts"));
     }

@@ -95,7 +95,7 @@ std::optional<permit_processor::turn> permit_processor::turn_of(const std::strin
   // All requests of the preferred class may be out of reach.
   if (preferred == nullptr && use.parents > 0 && use.heavy_waiting > 0)
     preferred = filled_line(name, all);
-  const auto regular = turn_in(preferred, false);
+  auto regular = turn_in(preferred, false);
   auto* line = use.shares.may_promote() ? filled_line(name, all) : nullptr;
   if (line == nullptr)
     return regular;

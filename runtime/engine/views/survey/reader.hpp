@@ -136,6 +136,7 @@ public:
 
   merged_scan(const merged_scan&) = delete;
   merged_scan& operator=(const merged_scan&) = delete;
+  ~merged_scan() = default;
 
   /// Adds the keys of a shard whose suffix is in [low, high). An empty `high` is no bound.
   /// Only an ascending scan can have a scope.

@@ -92,7 +92,7 @@ time_ms run_retention::close() {
   return last_end;
 }
 
-void run_retention::update_census(count_workflow change) {
+void run_retention::update_census(const count_workflow& change) {
   send(census_entity(shard_of(workflow_entity(state_.workflow_id), ctx_.options->shards)), change);
 }
 

@@ -59,7 +59,7 @@ private:
   void request_purges(retention_sweep& sweep);
   void set_grace(std::optional<retention_grace> grace);
   status index_old_runs(std::size_t runs_max);
-  void update_census(count_workflow change);
+  void update_census(const count_workflow& change);
   status purge_unused_copies();
   result<bool> needs_children(std::int64_t instance) const;
 
