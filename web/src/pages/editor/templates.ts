@@ -35,7 +35,9 @@ export function useTemplates() {
     getNextPageParam: ({ page_info }) => (page_info.has_next_page ? page_info.end_cursor : null),
     meta: { live: false },
   });
-const stored = usableHere(query.data?.pages.flatMap(({ elements }) => elements.map((each) => each.definition)) ?? []);
+  const stored = usableHere(
+    query.data?.pages.flatMap(({ elements }) => elements.map((each) => each.definition)) ?? [],
+  );
   return {
     query,
     stored,
