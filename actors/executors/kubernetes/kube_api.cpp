@@ -123,6 +123,16 @@ bool is_evicted(const json::value* status) {
             });
 }
 
+bool has_pod_disk_limit(const json::value* spec) {
+  for (const auto& container : items_in(spec, "containers"))
+    if (member(member(member(&container, "resources"), "limits"), "ephemeral-storage"))
+      return true;
+  for (const auto& volume : items_in(spec, "volumes"))
+    if (member(member(&volume, "emptyDir"), "sizeLimit"))
+      return true;
+  return false;
+}
+
 std::int64_t number_in(const json::value* object, const char* name, std::int64_t fallback) {
   const auto* found = member(object, name);
   return found && found->is_int64() ? found->get_int64() : fallback;
@@ -276,6 +286,7 @@ result<pod_seen> read_pod(const json::value& x) {
   out.end_time = parse_kube_time(text_in(container, "finishedAt"));
   out.out_of_memory = out.phase == kind::failed
                       && had_memory_kill(container_state(status, "terminated"));
+  out.has_disk_limit = has_pod_disk_limit(member(&x, "spec"));
   if (out.terminating || is_evicted(status))
     out.disruption = why_disrupted(status);
   if (out.phase == kind::waiting)
@@ -331,6 +342,15 @@ std::optional<std::string> current_pod_warning(std::string_view text) {
                 : "";
   }
   return warning;
+}
+
+std::string pod_eviction(std::string_view text) {
+  constexpr std::size_t characters_max = 1000;
+  const auto list = parse(text);
+  for (const auto& event : items_in(list ? &*list : nullptr, "items"))
+    if (text_in(&event, "reason") == "Evicted")
+      return printable_line(joined("Evicted", text_in(&event, "message")), characters_max);
+  return {};
 }
 
 std::string complaint(const http_response& answer) {

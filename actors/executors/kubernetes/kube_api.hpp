@@ -52,6 +52,7 @@ struct pod_seen {
   bool is_scheduled = false;
   bool has_exited = false; ///< its kubelet has reported that the step's container has terminated
   bool out_of_memory = false;
+  bool has_disk_limit = false;
   std::string disruption; ///< why its termination has started; empty if it has not
   // Of the step's container, in ms by the clock of its kubelet. 0: unknown.
   std::int64_t start_time = 0;
@@ -77,6 +78,8 @@ result<pod_page> parse_pods(std::string_view text);
 /// Of a list of the events of one pod: the latest if it is a warning, else an empty string. Nothing
 /// if there is no event.
 std::optional<std::string> current_pod_warning(std::string_view text);
+/// Of the same list: why the kubelet has evicted the pod, or an empty string.
+std::string pod_eviction(std::string_view text);
 
 /// The sentence in an answer that is an error, or its status.
 std::string complaint(const http_response& answer);

@@ -225,6 +225,8 @@ private:
 
   // -- the events of a pod that does not start ----------------------------------------------------
 
+  /// Ends the pod as evicted, or queues its log again.
+  void check_eviction(const pod_seen& now);
   void track_events(const std::string& uuid, awaited_pod& pod, const pod_seen& now);
   /// Null ends the polling.
   awaited_pod* event_reader_of(const std::string& uuid);

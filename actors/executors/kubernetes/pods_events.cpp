@@ -2,7 +2,8 @@
 #include "runtime/base/log.hpp"
 
 // Only events say why a volume cannot be mounted, or why a sandbox cannot be created. They are
-// costly for the API server, so they are read only for pods that wait without a stated cause.
+// costly for the API server, so they are read only for pods that wait without a stated cause,
+// and once for a finished pod with a disk limit.
 namespace tutti::remote::pod_actor {
 
 namespace {
@@ -61,6 +62,22 @@ void pods::on_events(const std::string& uuid, awaited_pod& pod,
   const auto warning = is_good(response) ? current_pod_warning(response->body) : std::nullopt;
   if (warning && std::exchange(pod.told, *warning) != *warning)
     tell(pod, news_of(uuid, phase::waiting, *warning));
+}
+
+/// The status of a pod that exceeded its disk limit can lack the eviction, and then says only how
+/// the container answered SIGTERM. If the events cannot be read, the status counts.
+void pods::check_eviction(const pod_seen& now) {
+  ++log_reads_;
+  const auto on_response = [this, now](const result<http_response>& response) {
+    --log_reads_;
+    const auto cause = is_good(response) ? pod_eviction(response->body) : "";
+    if (auto* pod = reader_of(now); pod && !cause.empty())
+      end(*pod, news_of(now.step_uuid, phase::gone, "The pod was terminated externally: " + cause));
+    else
+      log_queue_.emplace_back(now).has_disk_limit = false;
+    read_next_logs();
+  };
+  link_.send(pod_events_request(link_.place, now.uid), on_response);
 }
 
 } // namespace tutti::remote::pod_actor

@@ -22,9 +22,14 @@ awaited_pod* pods::reader_of(const pod_seen& now) {
 }
 
 void pods::read_next_logs() {
-  for (; !log_queue_.empty() && log_reads_ < deps_.log_reads_max; log_queue_.pop_front())
-    if (const auto* x = reader_of(log_queue_.front()))
-      x->credentials ? request_masks(log_queue_.front()) : request_log(log_queue_.front(), {});
+  for (; !log_queue_.empty() && log_reads_ < deps_.log_reads_max; log_queue_.pop_front()) {
+    const auto& next = log_queue_.front();
+    const auto* pod = reader_of(next);
+    if (pod && next.has_disk_limit)
+      check_eviction(next);
+    else if (pod)
+      pod->credentials ? request_masks(next) : request_log(next, {});
+  }
 }
 
 void pods::request_log(const pod_seen& now, masker masks) {

@@ -53,12 +53,14 @@ public:
 
   ~node() { caf::anon_send_exit(actor_, caf::exit_reason::user_shutdown); }
 
-  void order(const std::string& uuid, bool created = false, const std::string& name = {}) {
+  void order(const std::string& uuid, bool created = false, const std::string& name = {},
+             const std::string& spec = "{}") {
     engine::run_pod what;
     what.step_uuid = uuid;
     what.name = name.empty() ? uuid : name;
     what.manifest_json = R"({"metadata":{"name":")" + what.name + R"(","labels":{"tutti-step":")"
-                         + uuid + R"("},"annotations":{"step_uuid":")" + uuid + R"("}}})";
+                         + uuid + R"("},"annotations":{"step_uuid":")" + uuid + R"("}},"spec":)"
+                         + spec + "}";
     what.created = created;
     send(std::move(what));
   }
@@ -175,6 +177,24 @@ TEST_CASE("a pod that others delete or evict is gone") {
   n.next(phase::created);
   api.evict("u2");
   CHECK(has(n.next(phase::gone).message, "Evicted: no memory"));
+}
+
+TEST_CASE("a pod with a disk limit is gone if only an event reports its eviction") {
+  test::fake_kubernetes api;
+  node n{api};
+  const auto finish = [&](const std::string& uuid, int exit_code, phase expected) {
+    n.order(uuid, false, {},
+            R"({"containers":[{"resources":{"limits":{"ephemeral-storage":"1Mi"}}}]})");
+    n.next(phase::created);
+    api.finish(uuid, exit_code);
+    return n.next(expected).message;
+  };
+  finish("forbidden", 0, phase::succeeded);
+  api.set_events(R"([{"reason":"Started"}])");
+  finish("complete", 0, phase::succeeded);
+  api.set_events(R"([{"reason":"Evicted","message":"over 1Mi"},{"reason":"Killing"}])");
+  CHECK(has(finish("trapped", 0, phase::gone), "Evicted: over 1Mi"));
+  CHECK(has(finish("killed", 143, phase::gone), "Evicted: over 1Mi"));
 }
 
 TEST_CASE("a name that another attempt has is refused") {
