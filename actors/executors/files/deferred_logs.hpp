@@ -50,7 +50,7 @@ private:
                                    const model::blob_scope& scope);
   void enqueue(entry waiting);
   void remove_files(const std::string& name) const;
-  /// Returns false if the log must be tried again.
+  /// Returns false if the upload must be retried.
   bool upload(const entry& waiting) const;
   background_task::time_point step(background_task::time_point now);
 

@@ -175,11 +175,11 @@ private:
   std::optional<error> broken_; ///< rows could not be read: what was decided does not count
   std::map<std::string, known_tag> tags_;
   std::map<std::string, known_request> requests_; ///< by key
-  std::set<std::string> free_;                    ///< tags that somebody may go on with now
+  std::set<std::string> free_;                    ///< tags whose waiters may proceed
   std::map<std::string, waiting_line> lines_;     ///< by the prefix of their keys
   bool has_displaced_ = false;
   time_ms woken_time_ = 0; ///< the timer has fired, so it is no longer set
-  /// A message to go on is on its way.
+  /// A continuation message is in flight.
   bool goes_on_ = !state_.open.empty();
 };
 
