@@ -89,7 +89,6 @@ nav:
       - operate/backup.md
       - operate/shell.md
       - operate/upgrade.md
-      - operate/upgrade-older.md
   - Reference:
       - reference/yaml.md
       - reference/json.md
@@ -130,6 +129,7 @@ nav:
       - reference/maestro-yaml.md
       - develop/performance.md
       - repository/CHANGELOG.md
+      - repository/UPGRADING.md
   - Contribute:
       - repository/CONTRIBUTING.md
       - develop/recipes.md

@@ -24,7 +24,7 @@ install(FILES apparmor/tutti-step DESTINATION share/tutti/apparmor COMPONENT ser
 install(FILES systemd/tutti.conf DESTINATION lib/sysusers.d COMPONENT server)
 
 install(TARGETS tutti RUNTIME DESTINATION bin COMPONENT client)
-install(FILES ../README.md ../CHANGELOG.md ../CONTRIBUTING.md ../SECURITY.md ../LICENSE DESTINATION share/doc/tutti COMPONENT client)
+install(FILES ../README.md ../CHANGELOG.md ../UPGRADING.md ../CONTRIBUTING.md ../SECURITY.md ../LICENSE DESTINATION share/doc/tutti COMPONENT client)
 install(DIRECTORY ../docs ../examples DESTINATION share/doc/tutti USE_SOURCE_PERMISSIONS COMPONENT client
   PATTERN __pycache__ EXCLUDE PATTERN build EXCLUDE)
 
