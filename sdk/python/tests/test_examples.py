@@ -89,28 +89,22 @@ def test_the_guide(tmp_path):
     assert "3 passed" in done.stdout, done.stdout + done.stderr
 
 
+def test_the_reference_matches_the_docstrings():
+    page = subprocess.check_output(
+        [sys.executable, ROOT / "tools/dev/python_page.py", "--print"], text=True
+    )
+    assert page == (ROOT / "docs/reference/python.md").read_text(), (
+        "regenerate it with tools/dev/python_page.py"
+    )
+
+
 def test_the_reference_names_everything():
     reference = (ROOT / "docs/reference/python.md").read_text()
-    options = importlib.import_module("tutti._api.options")
-    errors = [
-        name
-        for name, value in vars(tutti.errors).items()
-        if isinstance(value, type) and issubclass(value, Exception)
-    ]
-    members = [
-        name
-        for cls in (tutti.Client, tutti.Run, tutti.Context, tutti.Context())
-        for name in dir(cls)
-        if not name.startswith("_")
-    ]
-    names = [
-        *tutti.__all__,
-        *options.StepOptions.__annotations__,
-        *options.WorkflowOptions.__annotations__,
-        *errors,
-        *members,
-    ]
-    assert [name for name in names if not re.search(rf"`@?(\w+\.)?{name}\b", reference)] == []
+    entries = re.findall(r"^(?:### `tutti\.|\| `(?=[A-Z]))(\w+)`", reference, re.MULTILINE)
+    assert set(tutti.__all__) - set(entries) == set()
+    assert [
+        name for name in vars(tutti.Context()) if name[0] != "_" and f"`{name}`" not in reference
+    ] == []
 
 
 def test_the_package_has_the_version_of_the_programs():

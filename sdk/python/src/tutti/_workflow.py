@@ -25,7 +25,9 @@ R = TypeVar("R")
 
 
 class Workflow(DeclaredWorkflow, Generic[P, R]):
-    """A function that describes a graph of steps. Another workflow calls it as a subworkflow; anywhere else, a call runs it directly."""
+    """A function that describes a graph of steps. Another workflow calls it as a subworkflow; anywhere else, a call runs it directly.
+
+    `function` is the undecorated function. A workflow also has the methods `named`, `after` and `options` of a `Step`."""
 
     function: Callable[..., R]
 
@@ -91,7 +93,7 @@ def workflow(
     Args:
         id: Default: the function's name.
         edition: 2 selects the recommended defaults. Default: `edition` in `[tool.tutti]` of pyproject.toml, else in tutti.yaml, else 1.
-        dynamic: True runs the function on a node with real values, and False requires tracing. Default: True if it cannot be traced.
+        dynamic: True runs the function on a node with real values, and False requires tracing. Default: the push chooses.
         uses: With `dynamic`, what its calls need and the push cannot find in the code: "secret:NAME", "connection:NAME" or "step_type:NAME".
         name: A name to display.
         description: Default: the docstring.
@@ -107,14 +109,16 @@ def workflow(
         hold_triggers: True makes `schedule` and `start_on` hold their times and events until a run can start, instead of queueing runs.
         quiet_period: How long `start_on` waits for further events of a key, or a dict with `duration` and `max_wait`. Default: no wait.
         on_signal: A signal, or a list of signals that must all have a new event. A dict names the parameters that become arguments.
-        on_failure, on_success, on_stop, on_exit: Steps or messages that run after the other steps.
+            Parameters that the signals share must match.
+        on_failure, on_success, on_stop, on_exit: Steps or messages that run after the other steps. A step can take the workflow's arguments
+            and the parameters of hooks by name.
         timeout: The duration after which a run is stopped.
         renamed_from: The earlier ID of the workflow, or several. The workflow keeps its runs and state, and all its IDs work.
         fail_on_warning: True fails each step that adds a warning to the run, also in subworkflows.
         result_from: With `leaves`, only the steps without downstream steps decide whether a run succeeds.
         import_in_steps: Whether steps in other modules run the top-level code of this one. Default: all; in edition 1, those known to need it.
         validate_parameters: Whether the server rejects all arguments that do not match their annotations. Default: True with `dynamic`.
-            Otherwise it rejects only values with which the run would fail, and none for being outside a `Literal`.
+            Otherwise it rejects only values with which the run would fail, and none for being outside a `Literal`. False also disables uploads.
         due: The time by which a run should have finished.
         on_late: Like `on_failure`, as soon as a run is expected to miss `due`.
         priority: The default priority of the steps, from -100 to 100. Default: 0.

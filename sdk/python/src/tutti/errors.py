@@ -126,7 +126,7 @@ class WorkflowNotFound(NotFound):
 
 
 class RunNotFound(NotFound):
-    """The instance or the run does not exist."""
+    """The run or its attempt does not exist."""
 
 
 class RunExpired(RunNotFound):

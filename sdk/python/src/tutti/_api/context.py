@@ -28,7 +28,9 @@ class Context:
     """The running attempt of a step. In a plain call, the IDs are empty and attachments are only kept in `attachments`.
 
     `workflow_id`, `instance_id`, `step_id` and `attempt` identify the attempt, and `uuid` is unique to it. `params` and `secrets` are
-    mappings by name. `fence` is the fencing token of a worker's job."""
+    mappings by name. `fence` is the fencing token of a worker's job. In a loop, `workflow_id` and `instance_id` name the enclosing run.
+
+    `report`, `image` and `link` add attachments, and raise TuttiError in a worker."""
 
     def __init__(self) -> None:
         self.workflow_id = ""
@@ -70,7 +72,9 @@ class Context:
 
     @property
     def external_id(self) -> str:
-        """The ID of work in another system that this or an earlier attempt has started. Setting it returns once it is stored."""
+        """The ID of work in another system that this or an earlier attempt has started. Setting it returns once it is stored.
+
+        Tutti cannot cancel that work."""
         return self._external_id
 
     @external_id.setter

@@ -31,6 +31,7 @@ class ProjectFile(str):
 class Job(Configurable, Generic[R_co]):
     """A step of any type. Calling it in a workflow adds the step, with the keyword arguments as further parameters.
 
+    It has the methods `named`, `after` and `options` of a `Step`. Functions such as `tutti.shell` create it with these arguments:
     `params` may hold results of other steps. `outputs` is a record class whose fields are the step's outputs. `fields` are added to the
     step's JSON. With `bundle`, the project's files are shipped with the step. With `ordered`, later calls wait for the step even though
     it returns something. `notify` are the hooks of an approval."""

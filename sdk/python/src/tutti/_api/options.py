@@ -1,5 +1,5 @@
-"""The options of steps and workflows. docs/reference/python.md describes them; tutti._compile
-translates them.
+"""The options of steps and workflows. The docstrings of `tutti.step` and `tutti.workflow` describe
+them, and tutti._compile translates them.
 
 The options are `TypedDict`s, so that one declaration serves type checkers and `check_options`. That
 rejects an unknown name where the user has written it. Values are checked only at the push.

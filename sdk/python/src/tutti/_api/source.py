@@ -11,17 +11,18 @@ from typing import Any, overload
 
 @dataclasses.dataclass
 class SourceCheck:
-    """What a source function receives. Set `cursor` to any JSON value: it is committed with the events that were yielded."""
+    """What a source function receives. Set `cursor` to any JSON value: it is committed with the events that were yielded.
+
+    `since` is when the source was created or moved to `now`, or None if it reads from the beginning. You can set `lag` to the number of
+    facts that are still waiting."""
 
     settings: dict[str, Any] = dataclasses.field(default_factory=dict)
     cursor: Any = None
     signal: str = ""
     owner: str = ""
-    since: dt.datetime | None = (
-        None  # when the source was created or moved to `now`; None if it reads from the beginning
-    )
+    since: dt.datetime | None = None
     is_test: bool = False
-    lag: int = 0  # may be set to the number of facts that are still waiting
+    lag: int = 0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -62,7 +63,7 @@ def source(target: SourceFunction | str | None = None, /, *, capacity: int = 1) 
     """Makes a function a source type, for `tutti.serve`. The function takes a `SourceCheck`, and yields params or `SourceEvent`s.
 
     Args:
-        source_type: Default: the function's name.
+        source_type: The first argument, which names the type. Default: the function's name.
         capacity: How many of its checks one process runs at a time. Default: 1.
 
     Raises:

@@ -138,11 +138,14 @@ def step(function: Callable[..., Any] | None = None, /, **options: Unpack[StepOp
     edition 1, traced calls whose results are read can overlap. A call with an argument that cannot be pickled, such as a client, runs in
     the workflow's own process, and gets the objects themselves.
 
+    Call an `async` step without `await`, except in the coroutine of a dynamic workflow.
+
     A duration is a `timedelta`, a number of seconds, or a string such as "90s" or "1.5h".
 
     Args:
         retries: Retries after an exception. Default: 0.
-        retry_on: The exception classes that `retries` applies to, with their subclasses. Default: all.
+        retry_on: The exception classes that `retries` applies to, with their subclasses. Other exceptions fail the step immediately.
+            An exit with an error code is still retried. Not for workers. Default: all.
         platform_retries: Retries after the loss of a node or a process. Default: 10.
         timeout_retries: Retries after a timeout. Default: 0.
         backoff: A fixed delay before each retry. Default: 60 seconds, doubling.
@@ -154,9 +157,9 @@ def step(function: Callable[..., Any] | None = None, /, **options: Unpack[StepOp
         limits: Limits such as `{"name": "crm", "key": "customer", "concurrency": 2, "per_minute": 60}`. `key` names an argument. Default: none.
         priority: From -100 to 100. Default: that of the workflow.
         description: Default: the first paragraph of the docstring.
-        secrets: Environment variables and their secrets, such as `{"URL": "db/url"}`.
+        secrets: Environment variables and their secrets, such as `{"URL": "db/url", "CA": {"secret": "db/ca", "as": "file"}}`.
         env: Environment variables and their values.
-        working_dir: Default: a new directory, which in edition 2 has a copy of the project.
+        working_dir: The directory in which the step starts. Default: a new directory, which in edition 2 has a copy of the project.
         output_files: Relative paths or patterns of the files to keep with the run.
         cpus: CPUs to reserve, such as 4 or 0.5. Thread pools get this size.
         memory_mb: Memory to reserve.
@@ -164,7 +167,7 @@ def step(function: Callable[..., Any] | None = None, /, **options: Unpack[StepOp
         packages: Packages to install for this step, with exact versions, such as `["xgboost==2.1.1"]`.
         labels: Labels that the node or the worker must have.
         image: A container image to run in, with Podman on a node.
-        kubernetes: Runs the step in a pod, such as `{"image": "trainer:1", "memory": "8Gi", "gpu": 1}`.
+        kubernetes: Runs the step in a pod, such as `{"image": "trainer:1", "memory": "8Gi", "gpu": 1}`. Not with `image`, `sandbox` or `labels`.
         run_as: The account to run as.
         sandbox: Resource limits, such as `{"network": False}`.
         warm: False starts a new interpreter instead of forking one that has imported the libraries. Default: True.
@@ -175,10 +178,11 @@ def step(function: Callable[..., Any] | None = None, /, **options: Unpack[StepOp
         cache_files: Files on the node whose changes make a cached step run again: absolute paths or patterns, and names of arguments that
             hold paths. Default in edition 2: the `Path` arguments.
         trigger_rule: The outcomes of the upstream steps with which the step runs, such as `all_done`. A plain call ignores it.
-        depends_on_past: Requires that the previous instance has completed the step. Default: False.
+            It is not allowed inside or directly after an `if`. After `one_failed`, `all_failed` or `all_skipped`, the next step needs a rule too.
+        depends_on_past: Requires that the previous run has completed the step. Default: False.
         wait_timeout: Limits the wait for `depends_on_past`.
         on_failure, on_success, on_stop, on_exit: Steps or messages that run after this step. Not inside loops.
-        params: Further step parameters, such as `output_files`.
+        params: Further step parameters, such as `input_files`.
         extra: Further fields of the step's JSON.
 
     Raises:

@@ -56,7 +56,7 @@ def worker(
     """Makes a plain or `async` function the handler of a worker step type, for `tutti.serve`.
 
     Args:
-        step_type: Default: the function's name.
+        step_type: The first argument, which names the type. Default: the function's name.
         capacity: How many of its jobs one process runs at a time. Default: 1.
         options: Those of `tutti.step`, except the ones that describe a process, such as `env` and `image`.
 

@@ -29,7 +29,7 @@ class Stored(Generic[T_co]):
 
         Raises:
             UntrustedValue: The value is a pickle, and came to a worker, as an argument of the workflow, or to a client without `trust`.
-            NotFound: Retention has deleted the instance that stored the value.
+            NotFound: Retention has deleted the run that stored the value.
         """
         if self._loader is not None:
             self._value = self._loader()

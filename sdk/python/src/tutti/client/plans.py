@@ -155,7 +155,7 @@ class PushPlan(_RequiredPushPlan, total=False):
         renamed_to: The current ID of a renamed workflow. `workflow_id` remains its first one.
         base_version_id, active_version_id: The version that `changes` compares with, and the active one after the push.
         next_start_time, previous_next_start_time: The next scheduled start with and without the push, in milliseconds since 1970.
-        retention_change: How many instances a shorter retention removes, and when.
+        retention_change: How many runs a shorter retention removes, and when.
     """
 
     renamed_to: str

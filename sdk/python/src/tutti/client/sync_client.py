@@ -42,6 +42,7 @@ class Client:
 
     Use it in a `with` statement, or call `close`. Each request raises `ConnectionFailed` if no server responds, and a subclass of
     `ApiError`, such as `NotAuthenticated` or `PermissionDenied`, if the server rejects it. These are in `tutti.errors`.
+    With several URLs, a client or worker leaves a frozen server after 6 to 10 seconds.
 
     Args:
         server: A URL, or the URLs of several nodes of a cluster. Default: TUTTI_SERVER, the CLI's current context,
@@ -293,14 +294,14 @@ class Client:
         Args:
             workflow: A function with `@tutti.workflow`.
             params: The arguments of the workflow, by name. Default: none.
-            only: The ID of the one step to run. It reads the results of an instance of the deployed workflow, and
+            only: The ID of the one step to run. It reads the results of a run of the deployed workflow, and
                 `Run.outputs` has its value. Default: all steps run.
-            from_instance: That instance. Requires `only`. Default: the latest.
+            from_instance: The number of that run. Requires `only`. Default: the latest.
 
         Raises:
             DefinitionError: The workflow function cannot be traced.
             InvalidDefinition: The server rejects the definition.
-            BadRequest: The step does not exist, or the instance lacks a result that it reads.
+            BadRequest: The step does not exist, or that run lacks a result that it reads.
         """
         operation = _trials.start_trial(
             self._api, workflow, self._export(workflow), params or {}, only, from_instance
@@ -340,11 +341,11 @@ class Client:
 
         Args:
             workflow: The ID of a workflow, or its function, whose annotation then decides how `Run.result` decodes the result.
-            instance_id: Default: "latest".
-            run_id: Each restart of an instance adds a run. Default: "latest".
+            instance_id: The number of the run. Default: "latest".
+            run_id: The number of its attempt. Each restart adds one. Default: "latest".
 
         Raises:
-            NotFound: The workflow, the instance or the run does not exist.
+            NotFound: The workflow, the run or the attempt does not exist.
         """
         return Run(
             self._connection,

@@ -22,9 +22,10 @@ R = TypeVar("R")
 
 
 class Run(Generic[R]):
-    """One run of a workflow instance. `Client.start`, `submit` and `get_run` return it. A notebook displays it as a table of its steps.
+    """One attempt of a run. `Client.start`, `submit` and `get_run` return it. A notebook displays it as a table of its steps.
 
-    It has the attributes `workflow_id`, `instance_id` and `run_id`. Each method raises `RunExpired` once retention has deleted the run.
+    It has the attributes `workflow_id`, `instance_id` and `run_id`: for `orders/7.2`, they are "orders", 7 and 2.
+    Each method raises `RunExpired` once retention has deleted the run.
     """
 
     def __init__(self, connection: Connection, operations: RunOperations) -> None:
@@ -180,19 +181,19 @@ class Run(Generic[R]):
         plan_id: str | None = None,
         expected_run_id: int | None = None,
     ) -> Run[R]:
-        """Starts the next run of the instance, and returns it. Standard error shows warnings about kept results that may be out of date.
+        """Starts the next attempt of the run, and returns it. Standard error shows warnings about kept results that may be out of date.
 
         Args:
             from_beginning: Repeat all steps. Default: only those that did not succeed.
             version: A version of the workflow, such as the result of `Client.push`, or "latest". Default: the version of this run.
             params: New values for arguments of the workflow. Default: all keep their values.
             plan_id: From `plan_restart` with the same arguments. Default: the restart is not compared with a plan.
-            expected_run_id: The run that must still be the instance's latest, such as `run_id`. Default: the latest run is restarted.
+            expected_run_id: The attempt that must still be the latest, such as `run_id`. Default: the latest attempt is restarted.
 
         Raises:
             InvalidParameter: A value does not match its annotation.
-            ApiError: The instance is still running, or has nothing to repeat.
-            StateChanged: The plan is outdated, or the instance has another latest run.
+            ApiError: The run is still in progress, or has nothing to repeat.
+            StateChanged: The plan is outdated, or the run has a later attempt.
         """
         operation = self._operations.restart(
             from_beginning, version, params or {}, plan_id=plan_id, expected_run_id=expected_run_id
@@ -200,7 +201,7 @@ class Run(Generic[R]):
         return Run(self._connection, self._connection.run(operation))
 
     def restart_step(self, step_id: str, *, version: int | str | None = None) -> Run[R]:
-        """Repeats a step and its downstream steps. Returns this run if it is in progress, or else the next one.
+        """Repeats a step and its downstream steps. Returns this attempt if it is in progress, or else the next one.
 
         Args:
             step_id: A top-level step.
@@ -215,7 +216,7 @@ class Run(Generic[R]):
         )
 
     def skip_step(self, step_id: str) -> Run[R]:
-        """Skips a step, so that its downstream steps run. Returns this run if it is in progress, or else the next one.
+        """Skips a step, so that its downstream steps run. Returns this attempt if it is in progress, or else the next one.
 
         Args:
             step_id: A top-level step. If it has not started, it is skipped when the run reaches it.
