@@ -11,7 +11,7 @@ from tutti_airflow.errors import Rejected
 from tutti_airflow.push.bundle import Contents
 from tutti_airflow.push.folder import Folder
 from tutti_airflow.run import home, work_directory
-from tutti_airflow.run.home_owner import OWNER_FILE, Owner
+from tutti_airflow.run.home_owner import Owner
 from tutti_airflow.spec import FolderSpec
 
 
@@ -248,37 +248,31 @@ def install_push(root, time, owner, files):
         ("bank", {"a": "dags/a.py"}, {"dags/a.py": "1", "config": "2"}, False),
     ],
 )
-def test_a_home_rejects_another_repository_until_it_is_handed_over(
-    tmp_path, time, project, dags, files, is_same
+def test_a_shared_home_has_the_newest_push_and_warns(
+    tmp_path, monkeypatch, time, project, dags, files, is_same
 ):
+    warnings = []
+    monkeypatch.setattr(home, "warn", lambda _, message: warnings.append(message))
     first = Owner("shop", OWNER.dags), {"dags/a.py": "1", "config": "1"}
     install_push(tmp_path, 2, *first)
-    if is_same:
-        install_push(tmp_path, time, Owner(project, dags), files)
-        assert read(tmp_path / "home") == (files if time > 2 else first[1])
-        return
-    with pytest.raises(Rejected, match='belongs to the project "shop"'):
-        install_push(tmp_path, time, Owner(project, dags), files)
-    assert read(tmp_path / "home") == first[1]
-    (tmp_path / "home" / OWNER_FILE).unlink()
     install_push(tmp_path, time, Owner(project, dags), files)
-    assert read(tmp_path / "home") == files
-    with pytest.raises(Rejected):
-        install_push(tmp_path, 2, *first)
+    assert ['shared with the project "shop"' in one for one in warnings] == [True] * (not is_same)
+    install_push(tmp_path, 2, *first)
+    assert read(tmp_path / "home") == (files if time > 2 else first[1])
+    assert len(warnings) == (0 if is_same else 2 if time > 2 else 1)
 
 
-def test_a_home_of_release_0_5_keeps_its_order_and_gets_an_owner(tmp_path):
+def test_a_home_of_release_0_5_keeps_its_order_and_gets_an_owner(tmp_path, capsys):
     install_push(tmp_path, 2, OWNER, {"config": "2"})
-    (tmp_path / "home" / OWNER_FILE).unlink()
     record = json.loads((file := tmp_path / "home/.tutti/installed.json").read_text())
-    del record["had_owner"]
+    del record["owner"]
     file.write_text(json.dumps(record))
     install_push(tmp_path, 1, OWNER, {"config": "1"})
     assert read(tmp_path / "home") == {"config": "2"}
     install_push(tmp_path, 3, OWNER, {"config": "3"})
-    with pytest.raises(Rejected, match="the repository with the DAGs a,"):
-        install_push(tmp_path, 4, Owner("", {"b": "dags/b.py"}), {"config": "4"})
-    assert read(tmp_path / "home") == {"config": "3"}
+    assert capsys.readouterr().err == ""
+    install_push(tmp_path, 4, Owner("", {"b": "dags/b.py"}), {"config": "4"})
+    assert "the repository with the DAGs a." in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("is_owner", [True, False])

@@ -4,11 +4,12 @@ import json
 import os
 import re
 import subprocess
+import sys
+import sysconfig
 
 import pytest
 from airflow_harness import (
     HEADER,
-    errors,
     load,
     make_folder,
     results,
@@ -85,6 +86,12 @@ empty = DAG(f"{{NAME}}_empty")
 with DAG(NAME):
     TriggerDagRunOperator(task_id="call", trigger_dag_id=empty.dag_id)
 """
+LOCK = 'lock-version = "1.0"\n[[packages]]\nname = "apache-airflow-core"\nversion = "{version}"\n'
+UV = """#!/bin/bash
+[ "$2" = venv ] || exit 0
+{python} -m venv --without-pip "${{@: -1}}"
+cd "${{@: -1}}"/lib/*/site-packages && ln -s {packages}/* . && rm pytest
+"""
 VISITS = """
 with DAG("visits"):
     @task
@@ -153,7 +160,7 @@ def test_the_check_names_missing_dags_and_counts_what_is_pushed(node, tmp_path):
     assert "-o root/pylock.toml" in text
 
 
-def test_a_dag_imports_from_its_home_which_a_second_repository_cannot_use(node, tmp_path):
+def test_a_dag_imports_from_its_home_and_a_second_repository_there_gets_a_warning(node, tmp_path):
     home = tmp_path / "home"
     for name in ("first", "second"):
         source = {name: IN_HOME.format(home=home)}
@@ -163,9 +170,21 @@ def test_a_dag_imports_from_its_home_which_a_second_repository_cannot_use(node, 
         tutti(node, "run", folder / f"{name}.py", code=None)
     assert states(node, "first") == {"call": "success"}
     assert results(node, "first_empty") == {}
-    assert states(node, "second") == {"call": "failed"}
-    assert "the repository with the DAGs first, first_empty" in errors(node, "second")
-    assert (home / "scripts/extract.py").read_text() == "NAME = 'first'"
+    assert states(node, "second") == {"call": "success"}
+    run = node.get("/workflows/second/instances/1/runs/1/progress")
+    assert "shared with the repository with the DAGs first, first_empty" in str(run["warnings"])
+
+
+def test_a_dag_without_tasks_replaces_only_another_such_dag(node, tmp_path):
+    source = "one = DAG('emptied', description='{0}')\ntwo = DAG('hollow', description='{0}')\n"
+    filled = source.format("old") + "EmptyOperator(task_id='a', dag=one)"
+    tutti(node, "push", make_folder(tmp_path, both=filled))
+    done = tutti(node, "push", make_folder(tmp_path, both=source.format("new")))
+    assert done.stderr.count("would replace a workflow") == 1
+    assert [
+        node.get(f"/workflows/{name}/versions/default")["workflow"]["description"]
+        for name in ("emptied", "hollow")
+    ] == ["old", "new"]
 
 
 @pytest.mark.skipif(environment.tested_version() in ("3.2", "3.3"), reason="they keep all events")
@@ -183,22 +202,45 @@ def test_the_events_of_a_pause_are_dropped_or_the_check_warns(node, tmp_path):
     )
     folder = make_folder(tmp_path, consumers="import datetime\n" + source)
     dags = json.loads(tutti(node, "airflow", "check", folder).stdout)["dags"]
-    assert [one["dag_id"] for one in dags if one["warnings"]] == ["joined"]
+    assert [one["dag_id"] for one in dags if one["warnings"]] == []
     tutti(node, "push", folder)
     for name in schedules:
         tutti(node, "workflow", "pause", name)
     tutti(node, "signal", "send", "airflow/assets/a")
     eventually(lambda: node.get("/runs?workflow=each_catchup")["elements"])
-    eventually(lambda: "start_on_resume" in tutti(node, "why", "each", code=None).stdout)
+    eventually(lambda: "drop_events_while_paused" in tutti(node, "why", "each", code=None).stdout)
     assert node.get("/runs?workflow=each")["elements"] == []
 
 
 def test_a_lock_with_an_unsupported_airflow_is_named(node, tmp_path):
-    lock = 'lock-version = "1.0"\n[[packages]]\nname = "apache-airflow-core"\nversion = "3.1.8"\n'
-    write(tmp_path, {"pylock.toml": lock})
+    write(tmp_path, {"pylock.toml": LOCK.format(version="3.1.8")})
     folder = make_folder(tmp_path, locked=dag("locked", "'x'"))
     for command, code in ((["airflow", "check"], 2), (["push"], 4)):
         assert "Airflow 3.1.8 from pylock.toml" in tutti(node, *command, folder, code=code).stderr
+
+
+def test_a_lock_that_a_queue_does_not_use_is_only_a_warning(node, tmp_path):
+    write(tmp_path, {"pylock.toml": LOCK.format(version="3.1.8")})
+    settings = f"[queues.own]\ninterpreter = '{sys.executable}'"
+    source = "with DAG('queued'):\n    BashOperator(task_id='a', bash_command='', queue='own')"
+    done = tutti(node, "push", make_folder(tmp_path, settings=settings, queued=source))
+    assert "tasks run only in queues" in done.stderr
+
+
+def test_a_library_that_only_the_lock_lacks_is_a_warning(node, tmp_path):
+    """Nodes may have it in PYTHONPATH. A stand-in for uv installs all packages except pytest."""
+    lock = LOCK.format(version=f"{environment.tested_version()}.0")
+    uv = UV.format(python=sys.executable, packages=sysconfig.get_path("purelib"))
+    write(tmp_path, {"root/pylock.toml": lock, "bin/uv": uv})
+    (tmp_path / "bin/uv").chmod(0o755)
+    variables = {"PATH": f"{tmp_path}/bin:{os.environ['PATH']}", "XDG_CACHE_HOME": str(tmp_path)}
+    folder = make_folder(tmp_path / "root", extra="import pytest\n" + dag("extra", "'x'"))
+    report = json.loads(tutti(node, "airflow", "check", folder, **variables).stdout)
+    assert "pylock.toml: No module named 'pytest'" in report["warnings"][0]
+    assert not report["task_environment"]["packages_checked"]
+    make_folder(tmp_path / "root", absent="import absent_module  # An Airflow DAG.")
+    errors = tutti(node, "push", folder, code=4, **variables).stderr
+    assert "error: " in errors.partition("extra.py")[2], "the errors are those of the lock"
 
 
 def test_a_push_lists_the_removed_dags_of_its_folder(node, tmp_path):

@@ -80,7 +80,7 @@ class Compilation:
         version = environment.tested_version()
         self.folder, self._prefix = Folder.around(path, candidates), prefix
         variables = self.variables = TaskEnvironment(self.folder)
-        self.findings = Findings(warnings=variables.warnings)
+        self.findings = Findings(warnings=variables.warnings + packages.warnings_about_fallback())
         # Cached lookups on the server, by whether they read production instead of the target
         # environment.
         self._finders = {
@@ -190,9 +190,12 @@ class Compilation:
 
     def _compile(self, one: Parsed, dag: Dag, settings: Json, assets: dict[str, Json]) -> None:
         """Adds the DAG to `definitions`. One without tasks is needed too, because others can trigger
-        it. But its errors must not prevent the push, which they did not in release 0.5.0.
+        it. But release 0.5.0 left it out, so it must neither prevent the push nor replace a workflow
+        that does some work.
         """
         findings = one.findings if dag.tasks else Findings()
+        if not dag.tasks and self._has_stored_steps(dag):
+            findings.errors.append("it would replace a workflow that has steps, which stays active")
         self._keep_phase(dag, findings)
         if dag.schedule.asset_condition and os.environ.get("TUTTI_SERVER"):
             # A promotion copies the definitions of an environment to production.
@@ -210,6 +213,12 @@ class Compilation:
             one.findings.warnings.append("the DAG has no tasks, so its runs do nothing")
         self._compare_with_server(dag, bodies[-1], findings)
         self.definitions[dag.id] = bodies
+
+    def _has_stored_steps(self, dag: Dag) -> bool:
+        workflow_id = names.workflow_id(self._prefix, dag.id)
+        stored = self._on_server("workflows", workflow_id, "versions", "default")
+        steps = [entry.get("step", {}) for entry in stored["workflow"]["steps"]] if stored else []
+        return any((step.get("id"), step.get("type")) != ("nothing", "NoOp") for step in steps)
 
     def _parse(
         self, path: Path, candidates: list[str] | None, omitted: Collection[str]

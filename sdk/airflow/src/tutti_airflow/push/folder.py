@@ -155,6 +155,14 @@ class Folder:
         return bool(self.settings.keys() & {"kubernetes", "container"})
 
     @property
+    def has_queue_packages(self) -> bool:
+        """Whether the tasks of some queue have an image or interpreter of their own."""
+        return any(
+            queue.keys() & {"kubernetes", "container", "interpreter"}
+            for queue in self.settings.get("queues", {}).values()
+        )
+
+    @property
     def plugins(self) -> Path:
         return Path(plugins_folder(str(self.home), str(self.dags)))
 

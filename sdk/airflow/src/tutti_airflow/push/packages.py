@@ -3,6 +3,9 @@
 Tasks use the repository's lock, or the setting `interpreter`, or an image, or else the interpreter
 that has run the push. In the first two cases, the command starts again with those packages, so that
 it parses the files with the same Airflow and providers, and with no library that tasks lack.
+
+Nodes can add packages that this machine cannot see, through `PYTHONPATH` or a queue's image. So files
+that parse only with the user's own packages are accepted, with a warning.
 """
 
 from __future__ import annotations
@@ -31,6 +34,8 @@ from tutti_airflow.push.folder import Folder
 
 # Set in the command that has started again.
 _RESTARTED = "TUTTI_AIRFLOW_RESTARTED"
+# Set if it has started again with the user's own packages. The value is the warning about that.
+_FALLBACK = "TUTTI_AIRFLOW_FALLBACK"
 _LACK_OF_PACKAGES = re.compile(
     r"No module named '[\w.]+'|cannot import name '\w+'|Airflow \S+ with Task SDK \S+ is not tested"
 )
@@ -65,38 +70,54 @@ def restart_with_task_packages(folder: Folder, output: TextIO) -> int | None:
     """
     if _RESTARTED in os.environ or folder.has_image:
         return None
-    lock = lock_of(folder)
+    lock, own_version = lock_of(folder), _own_version()
+    has_same_airflow = bool(own_version) and (
+        not lock or own_version in map(environment.minor, _airflow_versions(lock))
+    )
+    if lock and own_version and not has_same_airflow and folder.has_queue_packages:
+        os.environ[_FALLBACK] = (
+            f"{lock.source} has another Airflow than {sys.executable}, so tasks run only in queues whose image or "
+            f"interpreter has Airflow {own_version}. For the others, push with the locked version"
+        )
+        return None
     python = _locked_python(folder, lock) if lock else folder.settings.get("interpreter")
     if python in (None, sys.executable) or not _has_airflow(python):
         return None
-    with tutti_packages() as own:
-        path = os.pathsep.join(filter(None, [own, os.environ.get("PYTHONPATH")]))
-        done = subprocess.run(
-            [python, "-m", "tutti_airflow", *sys.argv[1:]],
-            env=os.environ | {"PYTHONPATH": path, _RESTARTED: "1"},
-            capture_output=True,
-            text=True,
-            errors="replace",
-            check=False,
-        )
-    # A lock gives the same packages everywhere, but the nodes' `interpreter` may have others.
+    done = _restart(python, {})
     lack = _LACK_OF_PACKAGES.search(done.stdout + done.stderr)
-    if done.returncode and lack and not lock and _has_airflow(sys.executable):
-        print(
-            f"warning: {python} fails on this machine: {lack[0]}. Tasks fail too, unless it has other packages on the nodes\n"
-            f"The files are parsed with {sys.executable}",
-            file=sys.stderr,
+    if done.returncode and lack and has_same_airflow:
+        warning = (
+            f"the files fail with the packages of {lock.source if lock else python}: {lack[0]}. Add the package there. "
+            f"Otherwise tasks fail, unless their node or queue provides it. The files are parsed with {sys.executable}"
         )
-        return None
+        if (fallback := _restart(sys.executable, {_FALLBACK: warning})).returncode == 0:
+            done = fallback
     output.write(done.stdout)
     sys.stderr.write(done.stderr)
     return done.returncode
 
 
+def _restart(python: str, variables: dict[str, str]) -> subprocess.CompletedProcess[str]:
+    with tutti_packages() as own:
+        path = os.pathsep.join(filter(None, [own, os.environ.get("PYTHONPATH")]))
+        return subprocess.run(
+            [python, "-m", "tutti_airflow", *sys.argv[1:]],
+            env=os.environ | variables | {"PYTHONPATH": path, _RESTARTED: "1"},
+            capture_output=True,
+            text=True,
+            errors="replace",
+            check=False,
+        )
+
+
+def warnings_about_fallback() -> list[str]:
+    return [os.environ[_FALLBACK]] if _FALLBACK in os.environ else []
+
+
 def has_task_packages(folder: Folder) -> bool:
     """Whether this process has the packages of the tasks."""
     if _RESTARTED in os.environ:
-        return True
+        return _FALLBACK not in os.environ
     python = folder.settings.get("interpreter", sys.executable)
     return python == sys.executable and not folder.has_image and not lock_of(folder)
 
@@ -117,17 +138,29 @@ def _has_airflow(python: str) -> bool:
     )
 
 
+def _own_version() -> str | None:
+    """Returns the minor version of this interpreter's Airflow, if it has a supported one."""
+    try:
+        return environment.tested_version()
+    except Rejected:
+        return None
+
+
+def _airflow_versions(lock: Lock) -> list[str]:
+    return [
+        str(package.get("version"))
+        for package in parse_toml(lock.content, lock.source).get("packages", ())
+        if package.get("name") == "apache-airflow-core"
+    ]
+
+
 def _locked_python(folder: Folder, lock: Lock) -> str | None:
     """Returns an interpreter with the locked packages. If they cannot be installed here, the
     installed Airflow can stand in for a locked one of the same minor version.
     """
     content = parse_toml(lock.content, lock.source)
     text = lock.content.decode("utf-8-sig")
-    versions = [
-        str(package.get("version"))
-        for package in content.get("packages", ())
-        if package.get("name") == "apache-airflow-core"
-    ]
+    versions = _airflow_versions(lock)
     subject = f"tasks get Airflow {' or '.join(versions)} from {lock.source}"
     minors = set(map(environment.minor, versions))
     if minors.isdisjoint(environment.TESTED_VERSIONS):
@@ -139,13 +172,10 @@ def _locked_python(folder: Folder, lock: Lock) -> str | None:
         return _install(folder.home, text, content.get("requires-python", ""))
     except (TuttiError, OSError) as error:
         problem = f"{subject}, which cannot be installed on this machine: {error}"
-    with contextlib.suppress(Rejected):
-        if environment.tested_version() in minors:
-            print(
-                f"warning: {problem}\nThe files are parsed with {sys.executable}", file=sys.stderr
-            )
-            return None
-    raise Rejected(problem)
+    if _own_version() not in minors:
+        raise Rejected(problem)
+    print(f"warning: {problem}\nThe files are parsed with {sys.executable}", file=sys.stderr)
+    return None
 
 
 def _install(root: Path, lock: str, required_python: str) -> str:

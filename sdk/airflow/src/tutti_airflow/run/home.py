@@ -5,7 +5,7 @@ DAGs that come from one machine often keep files in their repository between tas
 bundle cannot provide that, so each task first installs its bundle in the home, under a lock. A file
 that a task has changed is never replaced or deleted, and a run of an older version never undoes a
 newer push. Modules are still loaded from the run's own bundle. Each environment and trial has a
-separate home inside this one. A home serves one repository (`home_owner`).
+separate home inside this one. Repositories that share a home get a warning (`home_owner`).
 """
 
 from __future__ import annotations
@@ -26,14 +26,14 @@ from typing import Any
 from tutti._files.changes import listed
 from tutti._runtime.run_warnings import warn
 from tutti.errors import TuttiError
-from tutti_airflow.run.home_owner import OWNER_FILE, Owner
+from tutti_airflow.run.home_owner import Owner
 from tutti_airflow.run.instance import Instance
 from tutti_airflow.run.work_directory import files_in, is_isolated
 
 # The record of what is installed. The tasks of other bundles read it, so only add fields. `version`
 # and `time_ms` identify the newest installed bundle, `files` has the digest with which each file
 # was installed, and `kept` the files that were not replaced because a task has changed them.
-# `had_owner` tells a home that is being handed over from one that release 0.5.0 has installed.
+# `owner` is the repository of that bundle, which release 0.5.0 does not record.
 _RECORD_FILE = ".tutti/installed.json"
 
 
@@ -71,7 +71,7 @@ def install(
 ) -> list[str]:
     """Brings the home up to this version, unless a newer one is installed. It replaces and deletes
     only files that are still as they were installed, and returns the pushed files that it kept for
-    that reason. It rejects a push of another repository.
+    that reason. It warns if the home has the files of another repository.
     """
     if (record := _read_record(home))["version"] == version and not record["kept"]:
         return []
@@ -79,16 +79,15 @@ def install(
     (home / ".tutti").mkdir(parents=True, exist_ok=True)
     with open(home / ".tutti/lock", "ab") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        record, owner = _read_record(home), Owner.of_home(home)
-        if owner is None and record["had_owner"]:
-            record["time_ms"] = 0  # The new owner's push may be the older one.
-        elif owner and not owner.recognizes(
+        record = _read_record(home)
+        owner = record["owner"] and Owner(record["owner"]["project"], record["owner"]["dags"])
+        if owner and not owner.recognizes(
             push, record["files"], lambda name: _digest(bundle / name)
         ):
-            raise owner.rejection(home)
+            warn("files_conflict", owner.warning_about_sharing(home))
+            owner = None
         if record["version"] != version and time_ms < record["time_ms"]:
             return []
-        _write_json(home / OWNER_FILE, vars(owner.extended(push) if owner else push))
         if record["version"] == version:
             names = record["kept"]
         else:
@@ -96,9 +95,8 @@ def install(
             for name in record["files"].keys() - set(names):
                 _remove(home / name, record["files"].pop(name))
         kept = [name for name in names if not _update(home, bundle, name, record["files"])]
-        record.update(
-            version=version, time_ms=max(time_ms, record["time_ms"]), kept=kept, had_owner=True
-        )
+        record.update(version=version, time_ms=max(time_ms, record["time_ms"]), kept=kept)
+        record["owner"] = vars(owner.extended(push) if owner else push)
         _write_json(home / _RECORD_FILE, record)
     return kept
 
@@ -113,7 +111,7 @@ def _write_json(target: Path, value: object) -> None:
 
 def _read_record(home: Path) -> Any:
     """Without a usable record, all files count as those of tasks."""
-    empty = {"version": "", "time_ms": 0, "files": {}, "kept": [], "had_owner": False}
+    empty = {"version": "", "time_ms": 0, "files": {}, "kept": [], "owner": None}
     with contextlib.suppress(FileNotFoundError, ValueError, TypeError):
         # `rm -r *` leaves the record.
         if any(not name.startswith(".") for name in os.listdir(home)):

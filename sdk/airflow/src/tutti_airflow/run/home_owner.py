@@ -1,4 +1,4 @@
-"""Which repository a home belongs to, so that a second repository cannot replace its files.
+"""Which repository has its files in a home, so that the tasks of a second one get a warning.
 
 A repository has no name that stays the same in all of its checkouts. The home therefore records the
 project and the DAGs of each push that it has installed, and recognizes a later push by those.
@@ -6,16 +6,12 @@ project and the DAGs of each push that it has installed, and recognizes a later 
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
 from tutti._files.changes import listed
-from tutti_airflow.errors import Rejected
 
-# The tasks of other bundles read it, so only add fields. Users delete it to hand a home over.
-OWNER_FILE = ".tutti/owner.json"
 _DAGS_MAX = 10_000
 
 
@@ -23,14 +19,6 @@ _DAGS_MAX = 10_000
 class Owner:
     project: str  # Empty outside a project.
     dags: dict[str, str]  # The file of each DAG, relative to the repository.
-
-    @classmethod
-    def of_home(cls, home: Path) -> Owner | None:
-        try:
-            stored = json.loads((home / OWNER_FILE).read_bytes())
-            return cls(str(stored["project"]), dict(stored["dags"]))
-        except (FileNotFoundError, ValueError, TypeError, KeyError):
-            return None
 
     def recognizes(
         self, push: Owner, installed: dict[str, str], pushed_digest: Callable[[str], str]
@@ -59,14 +47,13 @@ class Owner:
         earlier = [entry for entry in self.dags.items() if entry[0] not in push.dags]
         return Owner(push.project or self.project, dict(earlier[-_DAGS_MAX:]) | push.dags)
 
-    def rejection(self, home: Path) -> Rejected:
+    def warning_about_sharing(self, home: Path) -> str:
         subject = (
             f'the project "{self.project}"'
             if self.project
             else f"the repository with the DAGs {listed(sorted(self.dags))}"
         )
-        return Rejected(
-            f"the home {home} belongs to {subject}, whose files this task would replace. Set another home in "
-            "tutti-airflow.toml, build paths from AIRFLOW_HOME, and push again. If it is the same repository, or to "
-            f"hand the home over to this one, delete {home / OWNER_FILE} and restart the task"
+        return (
+            f"the home {home} is shared with {subject}. It has only the files of the newest push, so tasks may read those "
+            "of the other repository. Set another home in tutti-airflow.toml, build paths from AIRFLOW_HOME, and push again"
         )
