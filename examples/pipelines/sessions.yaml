@@ -2,7 +2,7 @@
 # totals of the day before, so that one step depends on its own previous run.
 #
 #   tutti signal send web/clicks -p day=2026-03-01
-#   tutti run examples/pipelines/sessions.yaml -p RUN_TS=1772413200000
+#   tutti run examples/pipelines/sessions.yaml --date 2026-03-02
 tutti: 2
 workflow:
   id: sessions
