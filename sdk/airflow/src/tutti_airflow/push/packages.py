@@ -71,7 +71,7 @@ def restart_with_task_packages(folder: Folder, output: TextIO) -> int | None:
     if _RESTARTED in os.environ or folder.has_image:
         return None
     lock, own_version = lock_of(folder), _own_version()
-    has_same_airflow = bool(own_version) and (
+    has_same_airflow = own_version is not None and (
         not lock or own_version in map(environment.minor, _airflow_versions(lock))
     )
     if lock and own_version and not has_same_airflow and folder.has_queue_packages:
@@ -84,10 +84,10 @@ def restart_with_task_packages(folder: Folder, output: TextIO) -> int | None:
     if python in (None, sys.executable) or not _has_airflow(python):
         return None
     done = _restart(python, {})
-    lack = _LACK_OF_PACKAGES.search(done.stdout + done.stderr)
+    lack = ", ".join(sorted(set(_LACK_OF_PACKAGES.findall(done.stdout + done.stderr))))
     if done.returncode and lack and has_same_airflow:
         warning = (
-            f"the files fail with the packages of {lock.source if lock else python}: {lack[0]}. Add the package there. "
+            f"the files fail with the packages of {lock.source if lock else python}: {lack}. Add what is missing there. "
             f"Otherwise tasks fail, unless their node or queue provides it. The files are parsed with {sys.executable}"
         )
         if (fallback := _restart(sys.executable, {_FALLBACK: warning})).returncode == 0:
