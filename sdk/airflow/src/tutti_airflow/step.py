@@ -79,9 +79,12 @@ def _load_airflow() -> None:
         importlib.import_module("tutti_airflow.internals.runner")
         if _IS_WARM_PARENT:
             _preload([name for name in spec.preload if name.startswith("airflow.")])
-            importlib.import_module("tutti_airflow.internals.warm_up").warm_up(spec.has_plugins)
+            caches = importlib.import_module("tutti_airflow.internals.warm_up")
+            caches.warm_up(spec.has_plugins)
             sys.settrace(tracer)
             _preload(spec.preload)
+            sys.settrace(None)
+            caches.rehearse()
     finally:
         gc.freeze()
         gc.enable()

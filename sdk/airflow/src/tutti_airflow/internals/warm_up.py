@@ -8,6 +8,8 @@ import atexit
 import contextlib
 import functools
 import importlib
+import os
+import weakref
 
 from airflow import settings
 from airflow.sdk import DAG, plugins_manager, task
@@ -37,18 +39,43 @@ def _identity(value: str) -> str:
     return value
 
 
-def _rehearse() -> None:
-    """Runs a dummy DAG through the code that each task needs."""
+def _rehearse_once() -> None:
+    """`isinstance` caches its results by type, so this uses the types that DAGs commonly have."""
+    os.environ.update()
     with DAG("rehearsal") as dag:
         first = task(_identity)("{{ 1 }}")
-        task(_identity).expand(value=task(_identity)(first))
+        mapped = task(_identity).expand(value=task(_identity)(first))
+        values = task(_identity)([mapped, 1, 1.0, True, None, {"key": ()}])
+        first >> [values] >> task(_identity)("")
     dag.validate()
     parsing.new_bag()
     parsing.graph_digest(dag)
     operator = first.operator.prepare_for_execution()
     operator.render_template_fields({}, dag.get_template_env())
+    operator.render_template([1, 1.0, True, None], {})
     task_runner._serialize_rendered_fields(operator)
     decode_arguments(_identity, {"value": ""}, Codec(), strict=True)
+
+
+def rehearse() -> None:
+    """Runs a dummy DAG through the code that each task needs.
+
+    Call it after all imports. A library that registers a class with an abstract base class, as pandas
+    does, empties the caches of `isinstance`, and each task would search all subclasses again.
+    """
+    for _ in range(_REHEARSALS):
+        _rehearse_once()
+    DagContext.autoregistered_dags.clear()
+
+
+def _drop_line_cache_finalizers() -> None:
+    """SQLAlchemy has one for each function that it generates. They only free memory, but Python visits
+    all finalizers at exit, which makes each task copy their pages.
+    """
+    for finalizer in list(getattr(weakref.finalize, "_registry", ())):
+        call = finalizer.peek()
+        if call and getattr(call[1], "__name__", "") == "_remove_linecache_entry":
+            finalizer.detach()
 
 
 def warm_up(has_plugins: bool) -> None:
@@ -58,9 +85,7 @@ def warm_up(has_plugins: bool) -> None:
     # The runner builds the same schema for each template field.
     task_runner.TypeAdapter = functools.cache(task_runner.TypeAdapter)
     atexit.unregister(settings.dispose_orm)
-    for _ in range(_REHEARSALS):
-        _rehearse()
-    DagContext.autoregistered_dags.clear()
+    _drop_line_cache_finalizers()
     if not has_plugins:
         get_listener_manager()
         plugins_manager.integrate_macros_plugins()
