@@ -49,6 +49,31 @@ def test_python_runs_in_a_venv_without_the_sdk_despite_a_file_that_hangs_or_fail
     dev.tutti("run", "a")
 
 
+def test_a_warm_push_can_be_cancelled_and_its_parents_end_with_the_server(tmp_path):
+    code, imports, pid = tmp_path / "code", tmp_path / "imports", tmp_path / "pid"
+    venv.create(code / ".venv", symlinks=True)
+    (next(code.glob(".venv/lib/*/site-packages")) / "installed.py").write_text(
+        f"import os\nopen('{imports}', 'a').write(f'{{os.getpid()}} ')\nWORD = 'from the venv'"
+    )
+    pid.touch()
+    (code / "flow.py").write_text(
+        f"import installed, os, signal\nopen('{pid}', 'w').write(str(os.getpid()))\nsignal.pause()\n{FLOW}"
+    )
+    dev = DevServer(code, tmp_path, "--port", "0", VIRTUAL_ENV="")
+    try:
+        hung = eventually(pid.read_text)
+        (code / "flow.py").write_text(f"import installed\n{FLOW}")
+        dev.tutti("status")
+        assert "pushed flow version 1" in dev.log.read_text()
+        assert not is_alive(hung)
+        (parent,) = imports.read_text().split()
+        assert is_alive(parent)
+        assert "from the venv" in dev.tutti("run", "flow")
+    finally:
+        dev.stop()
+    eventually(lambda: not is_alive(parent))
+
+
 def test_an_ordinary_node_keeps_the_path_of_steps_that_inherit_its_venv(
     start_node, tmp_path, monkeypatch
 ):

@@ -11,6 +11,9 @@
 #include "tools/ctl/project/directory_scan.hpp"
 #include "tools/ctl/project/enclosing_project.hpp"
 
+#include <fcntl.h>
+#include <sys/stat.h>
+
 // `tutti dev`: a local server for one directory. The command locks the directory's state, starts
 // `tuttid` on loopback with the project's Python environment, records the address for other
 // commands in that directory, and then runs `push_loop` until it is interrupted. Each push is this
@@ -80,6 +83,17 @@ status remove_dev_state(const std::filesystem::path& path) {
   return unit{};
 }
 
+/// Lets pushes leave interpreters that have imported the user's libraries. Those have their sockets
+/// in `directory`, and exit when the result is closed. Without it, each push imports everything.
+worker::unique_fd allow_warm_pushes(const std::filesystem::path& directory) {
+  const auto fifo = directory / "alive";
+  const auto is_created = remove_dev_state(directory) && ::mkdir(directory.c_str(), 0700) == 0
+                          && ::mkfifo(fifo.c_str(), 0600) == 0;
+  worker::unique_fd writer{is_created ? ::open(fifo.c_str(), O_RDWR | O_CLOEXEC) : -1};
+  export_variable("TUTTI_EXPORT_PARENTS", writer ? directory : "");
+  return writer;
+}
+
 /// Ends the program when the user interrupts it, and otherwise returns only an error.
 error serve_directory(invocation call, const dev_directory& directory) {
   TUTTI_TRY(choose_in_place(call, directory.root / "file", directory.root));
@@ -103,6 +117,7 @@ error serve_directory(invocation call, const dev_directory& directory) {
   call.around.interrupts.set([&] { node.stop(); });
   auto ok = start_dev_node(call, directory, port, python, node);
   call.server = node.url();
+  const auto warm_pushes = allow_warm_pushes(directory.state / "parents");
   push_loop loop{call, directory, std::move(files), listener.get()};
   call.around.interrupts.add([&] { loop.stop(); });
   while (ok && node.is_running())

@@ -3,13 +3,15 @@ changes what another one defines.
 
 The parent does the shared work first, such as listing the files and exporting the lock, and then
 forks. Files that start with the same imports are forked from a process that has imported them, so
-pandas is loaded once and not for each file. Each child writes its result to a directory. `_merged`
+pandas is loaded once and not for each file. Under `tutti dev`, such processes stay for later pushes
+(see `warm_tree`). Each child writes its result to a directory. `_merged`
 combines them, and rejects two different workflows with one ID. The `tutti` program reads the
 resulting manifest.
 """
 
 from __future__ import annotations
 
+import functools
 import gc
 import importlib
 import inspect
@@ -26,12 +28,15 @@ from tutti._project.archive import entry_name
 from tutti._project.editions import source_file
 from tutti._project.env_fallback import with_env_fallback
 from tutti._project.export import Bundler, compile_all
+from tutti._project.leading_imports import leading_imports
 from tutti._project.loader import created_workflows
 from tutti._project.manifest import FORMAT, manifest_entry
 from tutti._project.references import References
 from tutti._project.reporting import USER_ERROR, print_error
-from tutti._project.shared_imports import import_for, leading_libraries
+from tutti._project.selection_reads import report_selection_reads
+from tutti._project.shared_imports import import_for, shareable
 from tutti._project.tracking import untracked_notice
+from tutti._project.warm_tree import open_warm_tree
 from tutti._values import project_directory
 from tutti.errors import TuttiError
 
@@ -70,21 +75,37 @@ def _export_file(path: str, bundler: Bundler, omitted: frozenset[str], out: path
     (out / "entries.part").rename(out / "entries.json")  # Marks the success.
 
 
+def _attempt(path: str, work: Callable[[], None]) -> int:
+    """Prints the error of `work`, if any, and returns an exit code."""
+    try:
+        work()
+        return 0
+    except (Exception, SystemExit) as error:
+        print_error(path, error)
+        return USER_ERROR
+    finally:
+        sys.stdout.flush()
+        sys.stderr.flush()
+
+
 def _start(path: str, work: Callable[[str], None]) -> int:
     """Runs `work(path)` in a fork, and returns the process ID."""
     if process := os.fork():
         return process
     code = USER_ERROR
     try:
-        try:
-            work(path)
-            code = 0
-        except (Exception, SystemExit) as error:
-            print_error(path, error)
-        sys.stdout.flush()
-        sys.stderr.flush()
+        code = _attempt(path, lambda: work(path))
     finally:
         os._exit(code)
+
+
+def _in_warm_fork(
+    path: str, work: Callable[[], None], directory: str, has_read_selection: bool
+) -> None:
+    report_selection_reads(directory)
+    if has_read_selection:  # Repeats the read of the libraries, for the report.
+        os.environ.get("TUTTI_ENV")
+    _attempt(path, work)
 
 
 def _run_each(paths: Sequence[str], work: Callable[[str], None]) -> None:
@@ -141,6 +162,34 @@ def _merged(entries: list[dict[str, Any]]) -> list[dict[str, Any]]:
     return list(merged.values())
 
 
+def _export_files(
+    outputs: dict[str, pathlib.Path], definitions: Sequence[str], directory: str, is_local: bool
+) -> None:
+    """`outputs` has the directory for the result of each workflow file."""
+    importlib.import_module("tutti._workflow")
+    inspect.getblock(["pass\n"])  # Otherwise each child compiles the tokenizer's large pattern.
+    warm_tree = open_warm_tree()
+    bundler, paths = Bundler(is_local), list(outputs)
+    references = References(bundler.prepare(paths, set(definitions)), definitions, paths)
+    imports = {path: leading_imports(path) for path in paths}
+    warm_paths = warm_tree.prepare(imports) if warm_tree else []
+
+    def export(path: str) -> None:
+        work = functools.partial(
+            _export_file, path, bundler, references.unused_by(path), outputs[path]
+        )
+        if warm_tree and path in warm_paths:
+            warm_tree.run(path, functools.partial(_in_warm_fork, path, work, directory))
+            if outputs[path].exists():  # The fork has loaded the file, with or without success.
+                return
+        work()
+
+    gc.freeze()  # A collection in a child would copy all pages.
+    _run_sharing(
+        {path: [] if path in warm_paths else shareable(imports[path]) for path in paths}, export
+    )
+
+
 def export_directory(
     root: str, paths: Sequence[str], definitions: Sequence[str], directory: str, is_local: bool
 ) -> dict[str, Any]:
@@ -154,16 +203,8 @@ def export_directory(
         project_directory.push = project_directory.push._replace(
             start=project_directory.push.directory
         )
-    bundler = Bundler(is_local)
-    references = References(bundler.prepare(paths, set(definitions)), definitions, paths)
-    importlib.import_module("tutti._workflow")
-    inspect.getblock(["pass\n"])  # Otherwise each child compiles the tokenizer's large pattern.
-    gc.freeze()  # A collection in a child would copy all pages.
     outputs = {path: pathlib.Path(directory, str(index)) for index, path in enumerate(paths)}
-    _run_sharing(
-        {path: leading_libraries(path) for path in paths},
-        lambda path: _export_file(path, bundler, references.unused_by(path), outputs[path]),
-    )
+    _export_files(outputs, definitions, directory, is_local)
     entries = {
         path: json.loads(file.read_bytes())
         for path, out in outputs.items()

@@ -26,6 +26,7 @@ from tutti.errors import TuttiError
 
 _WATCHED_MAX = 1000
 _first: list[str] = []  # The user's directories that precede the installed packages.
+_loaded_early: set[str] = set()  # The directories whose .env precedes the shared imports.
 
 
 def is_local_push() -> bool:
@@ -72,6 +73,13 @@ def load_env_file(directory: str) -> None:
     yield_to_env_files(added)
 
 
+def load_env_file_early() -> None:
+    """For a process that imports libraries before it forks for workflow files."""
+    if (push := project_directory.push) and push.directory not in _loaded_early:
+        load_env_file(push.directory)
+        _loaded_early.add(push.directory)
+
+
 def _module_name(path: str, start: str) -> tuple[str, bool]:
     """The name of the file's module, and whether it is written for `python -m`."""
     name, is_relative, is_module = module_of_file(path)[1], False, False
@@ -85,11 +93,10 @@ def _module_name(path: str, start: str) -> tuple[str, bool]:
     return name, is_relative or is_module
 
 
-def prepare_import(path: str) -> str:
-    """Sets the variables, `sys.path` and `sys.argv` for a workflow file. Returns its module's name."""
+def location_in_place(path: str) -> tuple[str, list[str]]:
+    """The name of a workflow file's module, and the directories that precede `sys.path`."""
     push = project_directory.push
     assert push
-    load_env_file(push.directory)
     name, is_module = _module_name(path := os.path.abspath(path), push.start)
     own, top = os.path.dirname(path), module_of_file(path)[0]
     others = [
@@ -100,8 +107,17 @@ def prepare_import(path: str) -> str:
     ]
     # Under `python -m`, the other modules of a package do not hide libraries of the same names.
     first = [entry for entry in others if entry != own] if is_module else [own, *others]
-    _first[:] = dict.fromkeys(first)
-    sys.path[:] = dict.fromkeys([*first, *sys.path, own])
+    return name, list(dict.fromkeys(first))
+
+
+def prepare_import(path: str) -> str:
+    """Sets the variables, `sys.path` and `sys.argv` for a workflow file. Returns its module's name."""
+    push = project_directory.push
+    assert push
+    if push.directory not in _loaded_early:
+        load_env_file(push.directory)
+    name, _first[:] = location_in_place(path := os.path.abspath(path))
+    sys.path[:] = dict.fromkeys([*_first, *sys.path, os.path.dirname(path)])
     sys.argv = [os.path.relpath(path, push.start)]
     return name
 

@@ -15,7 +15,7 @@ from importlib.machinery import PathFinder
 from types import ModuleType
 
 from tutti._api.workflow import DeclaredWorkflow
-from tutti._project.in_place import prepare_import, reporting_reads
+from tutti._project.in_place import location_in_place, prepare_import, reporting_reads
 from tutti._project.layout import find_root, import_directories
 from tutti._project.workspace import find_workspace, source_directory
 from tutti._trace.variables import note_import_read, watching_variables
@@ -31,6 +31,13 @@ def search_path(path: str) -> list[str]:
     return import_directories(root, path) + list(
         map(source_directory, workspace.siblings if workspace else ())
     )
+
+
+def import_location(path: str) -> tuple[str, list[str]]:
+    """The name under which the file will be imported, and the directories that will precede `sys.path`."""
+    if project_directory.push:
+        return location_in_place(path)
+    return module_of_file(path)[1], search_path(path)
 
 
 def _import_file(path: str) -> ModuleType:

@@ -12,13 +12,18 @@ import pathlib
 from typing import Any
 
 
+def has_selection() -> bool:
+    """This test does not count as a use."""
+    return "TUTTI_ENV" in list(os.environ)
+
+
 def report_selection_reads(directory: str) -> None:
     """Creates the file `reads-environment`, and writes to it at the first use of TUTTI_ENV.
 
     An empty file means that there was no use. The report is a file, because each workflow file is
     loaded in a process of its own.
     """
-    if "TUTTI_ENV" not in os.environ:
+    if not has_selection():
         return
     pathlib.Path(directory).mkdir(parents=True, exist_ok=True)
     # Opened now: tracing would take a later `open` for a side effect of the workflow.

@@ -1,16 +1,15 @@
-"""Finds the libraries that several workflow files import first, so that their processes can be forks of one that has imported them."""
+"""Imports a library for several workflow files of one push, so that their processes can be forks of this one."""
 
 from __future__ import annotations
 
-import ast
-import contextlib
 import importlib.machinery
-import pathlib
+import itertools
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
-from tutti._project.loader import search_path
-from tutti.errors import TuttiError
+from tutti._project.in_place import load_env_file_early
+from tutti._project.leading_imports import Import
+from tutti._project.loader import import_location
 
 # These are slow to import, and work after a fork. Another library may open a connection, which the forks would share.
 _LIBRARIES = frozenset(
@@ -33,38 +32,10 @@ _LIBRARIES = frozenset(
 )
 
 
-def _leading_imports(path: str) -> Iterator[str]:
-    for statement in ast.parse(pathlib.Path(path).read_bytes()).body:
-        if isinstance(statement, ast.Import):
-            yield from (alias.name for alias in statement.names)
-        elif isinstance(statement, ast.ImportFrom) and statement.module and not statement.level:
-            yield statement.module
-        elif not (isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Constant)):
-            return
-
-
-def leading_libraries(path: str) -> list[str]:
-    """Those that the file imports before any code of the project runs, which could set their variables."""
-    libraries: list[str] = []
-    with contextlib.suppress(
-        OSError, SyntaxError, ValueError, TuttiError
-    ):  # Loading the file reports it.
-        packages = [directory / "__init__.py" for directory in pathlib.Path(path).parents]
-        # The system libraries of macOS do not work after a fork.
-        if sys.platform != "linux" or any(
-            file.exists() and file.stat().st_size for file in packages
-        ):
-            return []
-        directories = search_path(path)
-        for module in _leading_imports(path):
-            name = module.partition(".")[0]
-            if name in _LIBRARIES:
-                libraries.append(module)
-            elif (
-                name != "tutti" and name not in sys.stdlib_module_names
-            ) or importlib.machinery.PathFinder.find_spec(name, directories):
-                break
-    return libraries
+def shareable(imports: Sequence[Import]) -> list[str]:
+    """The modules of the first imports that can be shared."""
+    known = itertools.takewhile(lambda entry: entry.package in _LIBRARIES, imports)
+    return list(dict.fromkeys(entry.module for entry in known))
 
 
 class _ProjectGuard:
@@ -83,7 +54,8 @@ class _ProjectGuard:
 
 def import_for(paths: Sequence[str], library: str) -> bool:
     """False if one of the files could get another result from that import. This process must then not load them."""
-    guard = _ProjectGuard(sorted({directory for path in paths for directory in search_path(path)}))
+    guard = _ProjectGuard(sorted({one for path in paths for one in import_location(path)[1]}))
+    load_env_file_early()
     sys.meta_path.insert(0, guard)
     try:
         importlib.import_module(library)
