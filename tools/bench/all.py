@@ -53,7 +53,7 @@ BENCHMARKS = {
     "long-loops": script("long_loops.py", 300),
     "plan": script("plan.py", 120),
     "python-mixed": script(
-        "python.py --workloads mixed --mixed 24 --systems tutti,prefect,airflow", 210
+        "python.py --workloads mixed --mixed 24 --systems tutti,tutti-files,prefect,airflow", 250
     ),
     "python": script("python.py --workloads chain,fan_out --systems tutti,tutti-reuse,prefect", 90),
     "python-prefect-default": script(
@@ -73,6 +73,7 @@ BENCHMARKS = {
     "python-large": script("python.py --large 10000", 80),
     "dynamic-replay": script("dynamic.py replay", 200),
     "dynamic-cost": script("dynamic.py cost", 60),
+    "saved-file": script("saved_file.py", 150),
     "python-steps": script("python_steps.py", 60),
     "warm": script("warm.py", 240),
     "commands": script("commands.py", 60),

@@ -29,7 +29,7 @@ from compare.on_airflow import Airflow
 from compare.on_metaflow import Metaflow
 from compare.on_plain_python import PlainPython
 from compare.on_prefect import Prefect, ServedPrefect
-from compare.on_tutti import DagsOnTutti, Tutti
+from compare.on_tutti import DagsOnTutti, FilesOnTutti, Tutti
 from compare.system import Site, System, new_site
 from compare.workloads import Workflow
 from processes import ROOT, adopt_orphans, descendants_cpu_seconds
@@ -39,6 +39,7 @@ SYSTEMS: dict[str, Callable[[Site, list[Workflow], argparse.Namespace], System]]
     "tutti": lambda site, workflows, args: Tutti(site, workflows, args.bin),
     "tutti-dynamic": lambda site, workflows, args: Tutti(site, workflows, args.bin, dynamic=True),
     "tutti-reuse": lambda site, workflows, args: Tutti(site, workflows, args.bin, reuse=True),
+    "tutti-files": lambda site, workflows, args: FilesOnTutti(site, workflows, args.bin),
     "tutti-dags": lambda site, workflows, args: DagsOnTutti(site, workflows, args.bin),
     "airflow": lambda site, workflows, _: Airflow(site, workflows),
     "airflow-preloaded": lambda site, workflows, _: Airflow(site, workflows, preload=True),
@@ -65,6 +66,8 @@ SYSTEMS_OF_REAL_WORK.remove("tutti-dags")
 SEARCH_GOALS = {"tutti": 3.5, "tutti-reuse": 1.4}
 # The CPU time that these must at least need on the mixed workload, relative to Tutti.
 MIXED_GOALS = {"airflow": 15, "prefect": 1.8}
+# The same for Prefect if the servers' start, the deployment and the warm-up count too.
+PREFECT_GOAL_WITH_SETUP = 1.2
 SERVER_MEMORY_MB_MAX = 300
 
 # The figures for each workload and system.
@@ -82,7 +85,8 @@ def rounds_of(system: str, workload: str, args: argparse.Namespace) -> dict[int,
     }
 
 
-def measure_system(name: str, args: argparse.Namespace) -> Medians:
+def measure_system(name: str, args: argparse.Namespace) -> tuple[Medians, float]:
+    """Also returns the CPU seconds of everything, including the setup."""
     plan = {workload: rounds_of(name, workload, args) for workload in args.workloads}
     if name == "metaflow" and "mixed" in plan:
         del plan["mixed"]
@@ -124,13 +128,14 @@ def measure_system(name: str, args: argparse.Namespace) -> Medians:
             medians[workload, name] = {
                 key: round(statistics.median(one[key] for one in results), 3) for key in results[0]
             }
+        total_s = descendants_cpu_seconds() - cpu
         report(
             system=name,
             round="total",
             wall_s=round(time.monotonic() - start, 1),
-            cpu_s=round(descendants_cpu_seconds() - cpu, 1),
+            cpu_s=round(total_s, 1),
         )
-    return medians
+    return medians, total_s
 
 
 def report(**fields: object) -> None:
@@ -187,13 +192,21 @@ def report_medians(medians: Medians) -> None:
 
 def run_comparison(args: argparse.Namespace) -> int:
     medians: Medians = {}
+    totals: dict[str, float] = {}
     failures = []
     for name in args.systems:
         try:
-            medians |= measure_system(name, args)
+            measured, totals[name] = measure_system(name, args)
+            medians |= measured
         except (SystemExit, OSError, subprocess.SubprocessError) as error:
             failures.append(f"{name} failed: {error}")
     report_medians(medians)
+    if args.workloads == ["mixed"] and totals.keys() >= {"tutti", "prefect"}:
+        verdict.at_least(
+            "the CPU time of prefect relative to tutti, with the setup",
+            round(totals["prefect"] / totals["tutti"], 2),
+            PREFECT_GOAL_WITH_SETUP,
+        )
     for failure in failures:
         print(failure, file=sys.stderr)
     return int(bool(failures))
@@ -255,7 +268,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument(
         "--systems",
         default="tutti,tutti-reuse,airflow,prefect,prefect-served",
-        help="default: %(default)s; also plain, tutti-dynamic, tutti-dags, airflow-preloaded, prefect-default and metaflow",
+        help="default: %(default)s; also plain, tutti-dynamic, tutti-files, tutti-dags, airflow-preloaded, prefect-default and metaflow",
     )
     parser.add_argument(
         "--workloads",

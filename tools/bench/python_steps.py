@@ -49,8 +49,6 @@ print((middle - start) / 200, cpu_ms() - middle)
 
 
 class Project(Tutti):
-    id_prefix = "bench."
-
     def __init__(
         self,
         site: Site,

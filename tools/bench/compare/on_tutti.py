@@ -1,4 +1,4 @@
-"""One Tutti node, with each workflow in a bundle of its own."""
+"""One Tutti node. The workflows are deployed as one project, and each has a bundle of its own."""
 
 import concurrent.futures
 import pathlib
@@ -24,7 +24,7 @@ def tutti_syntax(*, reuse: bool = False, pandas: bool = True, options: str = "")
 
 class Tutti:
     output = "value"
-    id_prefix = ""
+    id_prefix = "bench."
 
     def __init__(
         self,
@@ -39,22 +39,24 @@ class Tutti:
         """With `pandas`, even workflows that do not use pandas import it, because the cost of a fork grows with the size of the process."""
         self.start(site, programs, install.python_environment(workflows[0].environment))
         is_real = workflows[0].environment == real_work.ENVIRONMENT
-        syntax = tutti_syntax(
-            reuse=reuse,
-            pandas=pandas and not is_real,
-            options=", ".join(["edition=2"] * is_real + ["dynamic=True"] * dynamic),
-        )
-        files = [
-            site.write(f"{workflow.name}/{workflow.name}.py", workflow.source(syntax))
-            for workflow in workflows
-        ]
-        with concurrent.futures.ThreadPoolExecutor(SLOTS) as pool:
-            list(
-                pool.map(
-                    lambda file: site.call(programs / "tutti", "push", file.name, cwd=file.parent),
-                    files,
+        options = ["edition=2"] * is_real + ["dynamic=True"] * dynamic
+        sources = {
+            workflow.name: workflow.source(
+                tutti_syntax(
+                    reuse=reuse,
+                    pandas=pandas and not is_real,
+                    options=", ".join([f"id='{self.id_prefix}{workflow.name}'", *options]),
                 )
             )
+            for workflow in workflows
+        }
+        self.deploy(site, programs / "tutti", sources)
+
+    def deploy(self, site: Site, tutti: pathlib.Path, sources: dict[str, str]) -> None:
+        site.write("project/tutti.yaml", "project: {name: bench}\n")
+        for name, source in sources.items():
+            site.write(f"project/{name}.py", source)
+        site.call(tutti, "push", "project")
 
     def start(
         self, site: Site, programs: pathlib.Path, python: pathlib.Path, *options: str
@@ -105,10 +107,25 @@ class Tutti:
         )
 
 
+class FilesOnTutti(Tutti):
+    """Pushes each file with a command of its own, which imports the libraries again."""
+
+    id_prefix = ""
+
+    def deploy(self, site: Site, tutti: pathlib.Path, sources: dict[str, str]) -> None:
+        def push(name: str) -> None:
+            file = site.write(f"{name}/{name}.py", sources[name])
+            site.call(tutti, "push", file.name, cwd=file.parent)
+
+        with concurrent.futures.ThreadPoolExecutor(SLOTS) as pool:
+            list(pool.map(push, sources))
+
+
 class DagsOnTutti(Tutti):
     """Runs the DAG files of the system `airflow`, with the same packages and log level."""
 
     output = "xcom_return_value"
+    id_prefix = ""
 
     def __init__(self, site: Site, workflows: list[Workflow], programs: pathlib.Path) -> None:
         self.start(site, programs, install.python_environment("airflow"))
