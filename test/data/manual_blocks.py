@@ -7,6 +7,7 @@ import textwrap
 import yaml
 from harness import ROOT
 from markdown_pages import all_pages, code_blocks, comment_before
+from walkthrough import WORKED_CASES, file_name_of
 
 MARKER = "not run: "
 SAME_IN_YAML = "The same in YAML:"
@@ -72,11 +73,15 @@ def python_form(page, line):
 
 
 def all_blocks():
-    """Blocks of one page with the same name get the suffixes #2, #3 and so on."""
+    """Blocks of one page with the same name get the suffixes #2, #3 and so on.
+
+    The files of worked cases are left out, because test_worked_cases.py runs them."""
     blocks = []
     counts = collections.Counter()
     for page in all_pages():
         for line, language, text in code_blocks(page):
+            if page in WORKED_CASES and file_name_of(text) and not comment_before(page, line):
+                continue
             if language in ("yaml", "yml") and (value := yaml.safe_load(text)) is not None:
                 name = name_of(value)
                 if name == "example" and isinstance(

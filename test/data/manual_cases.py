@@ -124,30 +124,6 @@ def queue_upload(trial):
     trial.connect("aws", url="sqs://aws", **trial.world.aws_options)
 
 
-def send_partitions(trial, signal, partitions, events):
-    trial.node.ok(
-        "POST",
-        "/signal-declarations",
-        {
-            "signal": {
-                "name": trial.prefix + signal,
-                "partitions": partitions | {"region": ["eu", "us"]},
-            }
-        },
-    )
-    for params in events:
-        trial.node.ok("POST", "/signals", {"name": trial.prefix + signal, "params": params})
-
-
-def send_hours(trial):
-    send_partitions(
-        trial,
-        "db/raw",
-        {"hour": "hourly"},
-        [{"hour": f"2026-01-05T{hour:02}", "region": "eu"} for hour in range(24)],
-    )
-
-
 def produce_batch(trial):
     """The broker is librdkafka's mock, which runs as long as the producer exists."""
     trial.producer = Producer({"test.mock.num.brokers": 1})
@@ -315,17 +291,12 @@ CASES = {
     "guide/sql:newest": Case('"archive": {"row_count": 2}'),
     "guide/sql:no_orphans": Case('"volume": …"check_passed": false'),
     "guide/partitions:close_day": Case("changed partitions: day=2026-01-05"),
-    "reference/partitions:db/raw": Case("timezone Europe/Berlin, freshness 2h"),
-    "reference/partitions:daily": Case("adding up the hours of 20260105 in eu", during=send_hours),
     "guide/signals:sessions": Case(
         "building the sessions of 20260101",
         signals={"db/clicks": {"day": 20260101, "rows": 8}, "db/users": {"date": 20260101}},
     ),
     "reference/signals:revenue": Case(
         signals={"db/orders": {"day": 20260101, "region": "eu"}, "db/rates": {"day": 20260101}}
-    ),
-    "reference/partitions:report": Case(
-        "the orders of 20260101 are loaded", signals={"table:dwh/orders": {"day": 20260101}}
     ),
     "reference/templates:trim": Case('"row_count": 1'),
     "reference/templates:purge": Case(
@@ -344,7 +315,6 @@ CASES = {
         context='- job: {id: a, type: shell, script: "true"}\n'
         '- job: {id: b, type: shell, script: echo "$TEAM $a__job_memory_mb"}\n',
     ),
-    "operate/roles:sales.daily": Case("make-report --region eu --note none"),
     "reference/maestro-yaml:orders": Case("loading mart.orders into /"),
     "reference/maestro-yaml:sessions": Case(
         "building the sessions of 20260101",

@@ -1,12 +1,11 @@
 """Grants, owners, and the indirect ways to a workflow."""
 
 import json
-import re
 import signal
 import urllib.parse
 
 import pytest
-from harness import ROOT, eventually
+from harness import eventually
 from login_harness import LoginNode, bearer
 from role_harness import MANUAL, NOOP, User, definition, grant, texts
 
@@ -51,17 +50,15 @@ def olga(node):
     return User(node, "olga", "edit namespace:o.")
 
 
-def test_the_commands_and_the_definition_of_the_manual_work(node):
-    commands, yaml = re.findall(
-        r"```\w+\n(.*?)```", (ROOT / "docs/operate/roles.md").read_text(), re.DOTALL
-    )
-    said = [node.tutti(*line.split()[1:]).stdout for line in commands.splitlines()]
-    node.tutti("role", "revoke", "view", "everyone", "--on", "cluster")
-    assert "namespace:sales." in said[4]
-    assert (
-        "lacks"
-        in node.tutti("role", "check", "run", "bob", "--on", "workflow:sales.daily", code=4).stdout
-    )
+def test_access_control_is_stored_and_its_mistakes_are_named(node):
+    yaml = """tutti: 2
+workflow:
+  id: sales.daily
+  access_control: {run: ["group:support", bob], open_params: [note]}
+  params: {note: none}
+  jobs:
+    - job: {id: report, type: noop}
+"""
     node.tutti("role", "grant", "run", "bob", code=2)
     node.push(yaml)
     node.tutti("role", "check", "run", "bob", "--on", "workflow:sales.daily")

@@ -4,6 +4,8 @@
 - A `diff` block whose first line is `--- NAME` changes that file.
 - In a `console` block, each line that starts with `$ ` is run. It must exit with 0, or as its comment
   `# exits with code N` says. Each line below it must occur in its output, where `…` matches anything.
+- A command with the comment `# after a moment` waits for something that the server does in the background. It is
+  repeated until it prints what the page shows.
 """
 
 import contextlib
@@ -14,8 +16,25 @@ import subprocess
 import tempfile
 
 from dev_server import DevServer
-from harness import BIN, PATIENCE
+from harness import BIN, PATIENCE, eventually
 from markdown_pages import code_blocks
+
+# The pages whose sections start with worked cases. test/data/test_worked_cases.py follows each on a server of its own.
+WORKED_CASES = [
+    "docs/guide/partitions.md",
+    "docs/operate/roles.md",
+    "docs/reference/deployments.md",
+    "docs/reference/editions.md",
+    "docs/reference/partitions.md",
+    "docs/reference/python-behavior.md",
+    "docs/reference/restarts.md",
+]
+
+
+def file_name_of(text):
+    """The name under which the reader saves a block, or None."""
+    name = re.match(r"# (\S+\.(?:yaml|py))\n", text)
+    return name and name[1]
 
 
 def missing_lines(expected, output):
@@ -49,6 +68,15 @@ def run_command(variables, directory, command, expected):
     )
 
 
+def repeat_command(variables, directory, command, expected):
+    def prints_expected():
+        with contextlib.suppress(AssertionError):
+            run_command(variables, directory, command, expected)
+            return True
+
+    eventually(prints_expected)
+
+
 def apply_diff(directory, text):
     header, *lines = text.splitlines(keepends=True)
     path = directory / header.removeprefix("--- ").strip()
@@ -75,8 +103,8 @@ def follow(page, node):
     assert any(commands_of(*block) for block in blocks)
     with contextlib.ExitStack() as jobs:
         for language, text in blocks:
-            if name := re.match(r"# (\S+\.(?:yaml|py))\n", text):
-                (directory / name[1]).write_text(text)
+            if name := file_name_of(text):
+                (directory / name).write_text(text)
             if language == "diff":
                 apply_diff(directory, text)
             for command, *expected in commands_of(language, text):
@@ -94,5 +122,7 @@ def follow(page, node):
                     jobs.close()
                 elif target := re.fullmatch(r"cd (\S+)", command):
                     directory /= target[1]
+                elif "# after a moment" in command:
+                    repeat_command(variables, directory, command, expected)
                 else:
                     run_command(variables, directory, command, expected)
