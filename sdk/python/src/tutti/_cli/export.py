@@ -8,7 +8,6 @@ import os
 import sys
 from argparse import Namespace
 
-from tutti._project.directory import export_directory
 from tutti._project.export import export_file
 from tutti._project.in_place import in_place_directory, is_local_push, pushing_in_place
 from tutti._project.manifest import write_manifest
@@ -28,6 +27,8 @@ def main(options: Namespace) -> int:
         record_warnings()
         try:
             if options.request:
+                from tutti._project.directory import export_directory
+
                 with open(options.request, "rb") as file:
                     request = json.load(file)
                 manifest = export_directory(
