@@ -332,6 +332,10 @@ struct workflow {
   /// With false, the events that are held during a pause complete no trigger.
   std::optional<bool> start_on_resume{};
   std::optional<model::run_limit> run_limit{}; ///< Protocol 7
+  /// With false, `hold_triggers` holds only times, and each event queues a run. Protocol 7.
+  std::optional<bool> batch_events{};
+  /// No run starts for the events of a pause, and none lists them. Protocol 7.
+  std::optional<bool> drop_events_while_paused{};
 
   bool operator==(const workflow&) const = default;
 
@@ -348,6 +352,8 @@ struct workflow {
       field(1110, "quiet_period", &self::quiet_period),
       field(1290, "hold_triggers", &self::hold_triggers),
       field(1291, "start_on_resume", &self::start_on_resume),
+      field(1720, "batch_events", &self::batch_events),
+      field(1721, "drop_events_while_paused", &self::drop_events_while_paused),
       field(1654, "run_limit", &self::run_limit), field(920, "renamed_from", &self::renamed_from),
       field(921, "renamed_to", &self::renamed_to), field(760, "result_from", &self::result_from),
       field(985, "calendar", &self::calendar),

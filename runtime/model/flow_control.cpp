@@ -157,7 +157,7 @@ std::optional<std::string> quiet_period_violation(const workflow& definition) {
     return "needs a max_wait between its duration and 7 days";
   const auto& triggers = definition.signal_triggers;
   if (!triggers || triggers->empty()
-      || (!definition.hold_triggers.value_or(false) && !std::ranges::all_of(*triggers, has_keys)))
+      || (!batches_events(definition) && !std::ranges::all_of(*triggers, has_keys)))
     return "requires that each signal trigger merges its events; write start_on: {SIGNAL: {day: "
            "$day}} for one run per key, or start_on: {SIGNAL: all}, or set hold_triggers";
   return std::nullopt;
@@ -171,28 +171,48 @@ bool can_hold_events(const signal_trigger& trigger) {
          && !trigger.condition && !trigger.dedup_expr;
 }
 
+bool batches_events(const workflow& definition) {
+  return definition.hold_triggers.value_or(false) && definition.batch_events.value_or(true);
+}
+
 std::optional<std::string> hold_triggers_violation(const workflow& definition) {
-  const auto triggers = definition.signal_triggers.value_or(std::vector<signal_trigger>{});
   if (!definition.hold_triggers.value_or(false)) {
-    // A pause then drops starts, so each start must stand for exactly one event.
-    const auto starts_per_event = [](const signal_trigger& trigger) {
-      return can_hold_events(trigger) && trigger.definitions->size() == 1;
-    };
-    if (definition.start_on_resume.has_value()
-        && (triggers.empty() || !std::ranges::all_of(triggers, starts_per_event)))
-      return "must be true if start_on_resume is set, unless each trigger of start_on has one "
-             "signal and no keys";
+    if (definition.start_on_resume.has_value())
+      return "must be true if start_on_resume is set";
+    if (definition.batch_events.has_value())
+      return "must be true if batch_events is set";
     return std::nullopt;
   }
+  const auto triggers = definition.signal_triggers.value_or(std::vector<signal_trigger>{});
   const auto held = std::ranges::count_if(triggers, can_hold_events);
   // Each trigger must either hold its events, or merge them by key.
   if (held + std::ranges::count_if(triggers, has_keys) < std::ssize(triggers))
     return "does not apply to signal_triggers, which start one run for each match; use start_on";
   if (held == 0 && definition.start_on_resume.has_value())
     return "needs a start_on without keys if start_on_resume is set";
-  if (held == 0 && (!definition.time_triggers || definition.time_triggers->empty()))
+  if (held == 0 && definition.batch_events.has_value())
+    return "needs a start_on without keys if batch_events is set";
+  const auto is_scheduled = definition.time_triggers && !definition.time_triggers->empty();
+  if (!batches_events(definition) && (!is_scheduled || definition.start_on_resume.has_value()))
+    return "holds only times with batch_events: false, so it needs a schedule and no "
+           "start_on_resume";
+  if (held == 0 && !is_scheduled)
     return "needs a schedule, or a start_on without keys; the events of a key or of a whole "
            "table are always merged";
+  return std::nullopt;
+}
+
+std::optional<std::string> drop_events_violation(const workflow& definition) {
+  if (!definition.drop_events_while_paused.value_or(false))
+    return std::nullopt;
+  // A pause drops starts, so each start must stand for exactly one event.
+  const auto starts_per_event = [&](const signal_trigger& trigger) {
+    return can_hold_events(trigger)
+           && (batches_events(definition) || trigger.definitions->size() == 1);
+  };
+  const auto triggers = definition.signal_triggers.value_or(std::vector<signal_trigger>{});
+  if (triggers.empty() || !std::ranges::all_of(triggers, starts_per_event))
+    return "needs a start_on without keys, and hold_triggers if an entry has several signals";
   return std::nullopt;
 }
 

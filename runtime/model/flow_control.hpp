@@ -76,6 +76,11 @@ std::optional<std::string> quiet_period_violation(const workflow& definition);
 /// params or conditions. A trigger with keys needs no holding, since it merges the events of a key.
 bool can_hold_events(const signal_trigger& trigger);
 
+/// Whether the events of those triggers are collected until a run can start.
+bool batches_events(const workflow& definition);
+
 std::optional<std::string> hold_triggers_violation(const workflow& definition);
+
+std::optional<std::string> drop_events_violation(const workflow& definition);
 
 } // namespace tutti::model

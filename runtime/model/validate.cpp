@@ -74,7 +74,11 @@ void check_tags(findings& out, const std::string& path,
 }
 
 /// Whose names a map has. Strict code reads the output of a step as the variable `step__output`.
-enum class param_scope { other, strict_step, strict_environment };
+enum class param_scope {
+  other,
+  strict_step,
+  strict_environment
+};
 
 void check_params(findings& out, const std::string& path, const param_map& params,
                   param_scope scope = param_scope::other) {
@@ -276,10 +280,11 @@ void check_workflow(findings& out, const workflow& x) {
   out.add("workflow.steps", limits_conflict(x));
   out.add("workflow.quietPeriod", quiet_period_violation(x));
   out.add("workflow.holdTriggers", hold_triggers_violation(x));
+  out.add("workflow.dropEventsWhilePaused", drop_events_violation(x));
   if (x.timeout)
     out.add("workflow.timeout", timeout_flaw(*x.timeout, out.bounds()));
   if (x.signal_triggers)
-    check_signal_triggers(out, *x.signal_triggers, x.hold_triggers.value_or(false));
+    check_signal_triggers(out, *x.signal_triggers, batches_events(x));
   if (x.params)
     check_params(out, "workflow.params", *x.params);
   check_steps(out, "workflow.steps", x.steps, x.relaxed_step_ids.value_or(false));

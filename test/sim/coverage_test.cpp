@@ -127,6 +127,7 @@ constexpr const char* required_cases[] = {
   "calendars: removed holidays",
   "holds: skipped times",
   "holds: merged events",
+  "holds: dropped events",
   "environment-values: jobs with the value",
   "generated-steps: loads",
   "long-lists: items",

@@ -183,8 +183,16 @@ constexpr definition_field workflow_field_rows[] = {
   {.name = "start_on_resume",
    .protocol = 6,
    .schema = boolean_schema,
-   .description = "With `false`, events during a pause start no run. With `hold_triggers`, the "
-                  "next run lists them. Otherwise they are dropped."},
+   .description = "With `false`, the events that `hold_triggers` holds during a pause start no "
+                  "run, but the next run lists them."},
+  {.name = "batch_events",
+   .protocol = 7,
+   .schema = boolean_schema,
+   .description = "With `false`, `hold_triggers` holds only times, and each event queues a run."},
+  {.name = "drop_events_while_paused",
+   .protocol = 7,
+   .schema = boolean_schema,
+   .description = "Events during a pause start no run, and no run lists them."},
   {.name = "run_limit",
    .protocol = 7,
    .schema = R"({"type": "object", "required": ["key"], "properties": {"key": {"type": "string"}, )"

@@ -15,15 +15,7 @@ STANDSTILL_SECONDS_MAX = 90
 # An unexpected run gets this long to appear. One that is later fails the next comparison.
 AGREEMENT_SECONDS = 2.5
 STATES = {"CREATED": "queued", "IN_PROGRESS": "running", "SUCCEEDED": "success", "FAILED": "failed"}
-# docs/reference/airflow.md#assets has these differences from Airflow 3.4.
-DIFFERENCES = (
-    {}
-    if environment.tested_version() in ("3.2", "3.3")
-    else {
-        "assets_or_time": "one run takes all waiting events",
-        "paused_consumer": "the next run lists the events of a pause",
-    }
-)
+STARTS_ONE_RUN_PER_EVENT = environment.tested_version() not in ("3.2", "3.3")
 # A shard notices a jump of the clock when its next timer fires.
 TICKER = """
 tutti: 1
@@ -88,7 +80,9 @@ class Tutti(histories.Player):
         log = self.control / f"{name}.log"
         states = [STATES.get(run["status"], run["status"]) for run in self._runs(name).values()]
         # With one run per event, an event that waits in Airflow is a queued run in Tutti.
-        hidden = "queued" if DIFFERENCES and name == "burst" else None
+        hidden = (
+            "queued" if STARTS_ONE_RUN_PER_EVENT and name in ("burst", "assets_or_time") else None
+        )
         return {
             "runs": [state for state in states if state != hidden],
             "started": sorted(log.read_text().split()) if log.exists() else [],
@@ -156,9 +150,7 @@ def results(request, tmp_path_factory):
 
 
 @pytest.mark.parametrize("name", histories.HISTORIES)
-def test_the_same_tasks_run_for_the_same_dates(request, results, name):
-    if name in DIFFERENCES:
-        request.applymarker(pytest.mark.xfail(reason=DIFFERENCES[name], strict=True))
+def test_the_same_tasks_run_for_the_same_dates(results, name):
     moment, ours, theirs = results[name]
     assert ours == theirs, moment
     assert theirs["started"]

@@ -243,10 +243,10 @@ TEST_CASE("without start_on_resume, the events of a pause wait for the next one"
   CHECK(w.history() == "a1a2a3");
 }
 
-TEST_CASE("without start_on_resume and hold_triggers, the events of a pause are dropped") {
+TEST_CASE("drop_events_while_paused starts no run for the events of a pause") {
   holding_world w{"start_on: {a: {}}"};
   auto request = definition("start_on: [{a: {}}, {b: {}}]\n" + one_job());
-  request.workflow.start_on_resume = false;
+  request.workflow.drop_events_while_paused = true;
   const push_definition push{request, {"ana", {}, false}};
   CHECK(protocol_of(*make_message(push)) == 7);
   REQUIRE(w.ask(workflow_entity("wf"), push));
@@ -256,18 +256,59 @@ TEST_CASE("without start_on_resume and hold_triggers, the events of a pause are 
   w.pause(false);
   CHECK(w.instances() == 2);
   CHECK(w.state().drops.value().count == 2);
-  CHECK(w.state().drops.value().latest.message.ends_with("start_on_resume: false"));
+  CHECK(w.state().drops.value().latest.message.ends_with("drop_events_while_paused"));
   w.send("b");
   CHECK(w.instances() == 3);
 }
 
-TEST_CASE("start_on_resume needs hold_triggers, unless each event starts its own run") {
+TEST_CASE("drop_events_while_paused keeps the events of a pause out of a batch") {
+  holding_world w{"start_on: {a: {}}"};
+  auto request = definition("start_on: {a: {}, b: {}}\n" + one_job());
+  request.workflow.hold_triggers = true;
+  request.workflow.drop_events_while_paused = true;
+  REQUIRE(w.ask(workflow_entity("wf"), push_definition{request, {"ana", {}, false}}));
+  w.send("a");
+  w.pause(true);
+  w.send("bb");
+  w.pause(false);
+  CHECK(w.instances() == 0);
+  CHECK(w.state().drops.value().count == 2);
+  CHECK(w.state().drops.value().latest.message.ends_with("drop_events_while_paused"));
+  w.send("b");
+  CHECK(w.history() == "a1b3");
+}
+
+TEST_CASE("without batch_events, times are held, and each event queues a run") {
+  const std::string keys = "schedule: 0 0 * * *\ncatchup: latest\nstart_on: {a: {}}\n";
+  holding_world w{keys};
+  auto request = definition(keys + one_job());
+  request.workflow.hold_triggers = true;
+  request.workflow.batch_events = false;
+  const push_definition push{request, {"ana", {}, false}};
+  CHECK(protocol_of(*make_message(push)) == 7);
+  REQUIRE(w.ask(workflow_entity("wf"), push));
+  w.send("aaa");
+  w.days(3);
+  CHECK(w.history() == "a1 a2 a3");
+  for (std::int64_t instance = 1; instance <= 3; ++instance) {
+    w.done("a", instance);
+    w.pass(2);
+  }
+  CHECK(w.history() == "a1 a2 a3 3");
+}
+
+TEST_CASE("the settings for events are rejected where they would have no effect") {
   for (const std::string keys :
        {"", "start_on: {a: {day: $day}}\n", "start_on: {a: {}, b: {}}\n"}) {
     auto workflow = definition(keys + one_noop()).workflow;
-    workflow.start_on_resume = false;
-    CHECK(model::hold_triggers_violation(workflow).value_or("").starts_with("must be true"));
+    workflow.drop_events_while_paused = true;
+    CHECK(model::drop_events_violation(workflow).has_value());
   }
+  auto workflow = definition("start_on: {a: {}}\n" + one_noop()).workflow;
+  workflow.batch_events = false;
+  CHECK(model::hold_triggers_violation(workflow).value_or("").starts_with("must be true"));
+  workflow.hold_triggers = true;
+  CHECK(model::hold_triggers_violation(workflow).value_or("").starts_with("holds only times"));
 }
 
 TEST_CASE("hold_triggers is rejected where it would have no effect") {

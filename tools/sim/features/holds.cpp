@@ -25,6 +25,10 @@ constexpr time_ms holds_span_ms = 8 * holds_tick_ms;
 /// - No run is ever queued.
 /// - With `catchup: all`, each time runs once and in order. With `latest`, the last one runs.
 /// - The events of a run complete a trigger. Each event is in one run, or is still held.
+/// - With `drop_events_while_paused`, an event may be reported as dropped instead.
+/// - With `batch_events: false`, it starts on `a | b | c`. Each event then has a run of its own,
+/// and
+///   only those runs may be queued.
 ///
 /// `forgotten-batches` hides the held events from the engine.
 class holds_feature final : public feature {
@@ -48,17 +52,21 @@ public:
     std::set<std::pair<std::string, std::int64_t>> listed;
     for (const auto& [run, summary] : runs(holds_workflow)) {
       const auto spec = engine::load_run_spec(run, reader().of(run)).value().value();
-      if (summary.spec_bytes != 0)
+      if (summary.spec_bytes != 0 && (batches_ || spec.initiator.trigger_time))
         violation(fmt::format("instance {} was queued", run.instance_id));
       if (spec.initiator.trigger_time)
         times.push_back(*spec.initiator.trigger_time - start_);
       else
         check_events(engine::signal_events_of(spec.signals, spec.initiator), listed);
     }
-    const auto holds = workflow(holds_workflow).value().holds.value();
-    if (holds.is_holding() || std::ssize(listed) + holds.event_count != event_count_)
-      violation(fmt::format("of {} events, {} have a run and {} are held", event_count_,
-                            listed.size(), holds.event_count));
+    const auto state = workflow(holds_workflow).value();
+    const auto holds = state.holds.value();
+    const auto dropped = drops_ && state.drops ? state.drops->count : 0;
+    if (holds.is_holding() || std::ssize(listed) + holds.event_count + dropped != event_count_)
+      violation(fmt::format("of {} events, {} have a run, {} are held and {} were dropped",
+                            event_count_, listed.size(), holds.event_count, dropped));
+    if (dropped > 0)
+      count("dropped events");
     check_times(times);
   }
 
@@ -71,7 +79,9 @@ private:
       if (!listed.emplace(event.name, event.seq_id).second)
         violation(fmt::format("two runs list event {} of {}", event.seq_id, event.name));
     }
-    if (!names.contains("holds-c") && names.size() < 2)
+    if (!batches_ && events.size() != 1)
+      violation(fmt::format("a run lists {} events without batch_events", events.size()));
+    if (batches_ && !names.contains("holds-c") && names.size() < 2)
       violation("a run has started without all signals of a trigger");
     if (events.size() > names.size())
       count("merged events");
@@ -121,12 +131,17 @@ private:
   }
 
   void push() {
+    const auto* triggers = batches_ ? "{holds-a: {}, holds-b: {}}" : "{holds-a: {}}, {holds-b: {}}";
     auto request = dsl::read_workflow(fmt::format(R"(tutti: 1
 workflow: {{id: holds, owner: sim, run_strategy: sequential, hold_triggers: true, catchup: {},
-  schedule: "0/2 * * * * ?", start_on: [{{holds-a: {{}}, holds-b: {{}}}}, {{holds-c: {{}}}}],
+  schedule: "0/2 * * * * ?", start_on: [{}, {{holds-c: {{}}}}],
   jobs: [job: {{id: a, type: sleep, sleep_seconds: 3}}]}})",
-                                                  catches_up_ ? "all" : "latest"))
+                                                  catches_up_ ? "all" : "latest", triggers))
                      .value();
+    if (!batches_)
+      request.workflow.batch_events = false;
+    if (drops_)
+      request.workflow.drop_events_while_paused = true;
     request.properties->step_concurrency.reset();
     request.workflow.time_triggers->front().not_before = start_;
     request.workflow.time_triggers->front().not_after = start_ + holds_span_ms;
@@ -136,6 +151,8 @@ workflow: {{id: holds, owner: sim, run_strategy: sequential, hold_triggers: true
 
   time_ms start_ = (server().now() / holds_tick_ms + 1) * holds_tick_ms;
   bool catches_up_ = dice(2) == 0;
+  bool batches_ = dice(4) != 0;
+  bool drops_ = dice(3) == 0;
   int actions_left_ = 25;
   std::int64_t event_count_ = 0;
 };

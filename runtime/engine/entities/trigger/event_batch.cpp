@@ -50,7 +50,7 @@ std::string event_batch_key(std::string_view workflow_id) {
 std::vector<model::signal_trigger> listening_triggers(const model::workflow& definition) {
   std::vector<model::signal_trigger> all;
   for (const auto& trigger : declared_signal_triggers(definition))
-    if (definition.hold_triggers.value_or(false) && model::can_hold_events(trigger))
+    if (model::batches_events(definition) && model::can_hold_events(trigger))
       std::ranges::move(batch_inputs_of(trigger), std::back_inserter(all));
     else
       all.push_back(trigger);
@@ -58,6 +58,8 @@ std::vector<model::signal_trigger> listening_triggers(const model::workflow& def
 }
 
 bool is_batch_input(const model::workflow& definition, const std::string& uuid) {
+  if (!model::batches_events(definition))
+    return false;
   return std::ranges::any_of(declared_signal_triggers(definition), [&](const auto& trigger) {
     return std::ranges::any_of(batch_inputs_of(trigger),
                                [&](const auto& input) { return trigger_uuid(input) == uuid; });

@@ -111,9 +111,6 @@ std::uint64_t protocol_of_definition(const model::workflow& workflow) {
   auto protocol = protocol_of_fields(workflow);
   if (workflow.signal_triggers && std::ranges::any_of(*workflow.signal_triggers, follows_run_ends))
     protocol = std::max(protocol, protocol_7);
-  // Older nodes would queue runs for the events of a pause.
-  if (workflow.start_on_resume.has_value() && !workflow.hold_triggers.value_or(false))
-    protocol = std::max(protocol, protocol_7);
   for (const auto& step : workflow.steps)
     protocol = std::max(protocol, protocol_of_definition(step));
   return protocol;

@@ -89,4 +89,8 @@ private:
   run_end_announcer& run_ends_;
 };
 
+/// Whether the start is for a signal event that `drop_events_while_paused` drops.
+bool is_dropped_by_pause(const start_run& x, const workflow_state& state,
+                         const model::workflow& definition);
+
 } // namespace tutti::engine

@@ -95,17 +95,16 @@ bool is_disabled(const model::properties& now, model::initiator_type trigger) {
     .value_or(false);
 }
 
-/// Without `hold_triggers`, `start_on_resume: false` drops the events of a pause. The start for an
-/// earlier event can also arrive during the pause, if it has waited for space in the queue.
+} // namespace
+
 bool is_dropped_by_pause(const start_run& x, const workflow_state& state,
                          const model::workflow& definition) {
-  return state.paused && definition.start_on_resume == false
-         && !definition.hold_triggers.value_or(false)
+  // The start for an earlier event can also arrive during the pause, if it has waited for space in
+  // the queue.
+  return state.paused && definition.drop_events_while_paused.value_or(false)
          && x.request.initiator.type == model::initiator_type::signal
          && x.request.request_time.value_or(state.pause_time) >= state.pause_time;
 }
-
-} // namespace
 
 status run_admission::start(const start_run& x, const start_origin& origin) {
   invariant(!origin.key || origin.key->has_live_start(), "a key runs only for a live start");
@@ -310,15 +309,15 @@ result<std::optional<error>> run_admission::trigger_violation(const start_run& x
   if (version != state_.active_version)
     return std::optional{error{ec::bad_request, what + "the version is not active"}};
   auto definition = TUTTI_TRY(versions_.definition_of(version));
+  if (is_dropped_by_pause(x, state_, definition->workflow))
+    return std::optional{error{
+      ec::unprocessable, "workflow [" + id + "] is paused, and has drop_events_while_paused"}};
   if (!has_trigger(definition->workflow, by))
     return std::optional{error{ec::conflict, what + "the active version has no such trigger"}};
   if (is_disabled(state_.snapshot.properties, by.type))
     return std::optional{error{ec::unprocessable, "Trigger type [" + std::string{to_string(by.type)}
                                                     + "] is disabled for the workflow [" + id
                                                     + "]"}};
-  if (is_dropped_by_pause(x, state_, definition->workflow))
-    return std::optional{
-      error{ec::unprocessable, "workflow [" + id + "] is paused, and has start_on_resume: false"}};
   return std::optional<error>{};
 }
 

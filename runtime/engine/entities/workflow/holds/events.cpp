@@ -21,7 +21,9 @@ status trigger_holder::on(const start_run& request) {
     return admission_.on(request);
   const auto active = TUTTI_TRY(versions_.definition_of(state_.active_version));
   const auto& definition = active->workflow;
-  if (!is_batch_input(definition, by.trigger_uuid.value_or("")))
+  // Admission rejects and reports what a pause drops.
+  if (!is_batch_input(definition, by.trigger_uuid.value_or(""))
+      || is_dropped_by_pause(request, state_, definition))
     return admission_.on(request);
   auto batch = TUTTI_TRY(read_batch());
   // With `start_on_resume: false`, an event during a pause is listed, but does not help to complete
@@ -117,7 +119,7 @@ status trigger_holder::update_batch(const model::workflow& definition) {
   // The quiet period may have become shorter.
   if (const auto due = std::exchange(holds_->due, 0); due != 0)
     disarm(timer_kind::held_starts, due);
-  if (kept > 0 && definition.hold_triggers.value_or(false)) {
+  if (kept > 0 && model::batches_events(definition)) {
     store_batch(batch, definition);
   } else if (progress_of_batch(batch, definition).is_complete()) {
     send(workflow_entity(state_.workflow_id), take_batch(std::move(batch), definition));

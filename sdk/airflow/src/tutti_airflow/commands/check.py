@@ -82,16 +82,6 @@ def _check_definitions(compilation: Compilation) -> None:
         findings[file].errors += messages
 
 
-def _warn_of_kept_events(compilation: Compilation) -> None:
-    """A batch of events cannot leave out those of a pause."""
-    for one in compilation.parsed:
-        if one.dag and one.dag.schedule.batches_events and one.dag.schedule.drops_events_of_pause:
-            one.findings.warnings.append(
-                "after a pause, the next run lists the asset events of the pause, which Airflow does only with catchup=True. "
-                "To drop all waiting events, use tutti workflow resume --discard-queued"
-            )
-
-
 def _retries(dag: Dag | None) -> dict[str, int]:
     tasks = dag.tasks.values() if dag else ()
     return {task.id: min(task.retries, RETRIES_MAX) for task in tasks if not task.is_empty}
@@ -173,7 +163,6 @@ def run(args: argparse.Namespace, output: TextIO) -> int:
     if not compilation.parsed:
         raise Rejected(f"{args.path} has no DAGs")
     _check_definitions(compilation)
-    _warn_of_kept_events(compilation)
     compilation.warn_of_missing_dags()
     rehearse(compilation, prefix)
     dags = [

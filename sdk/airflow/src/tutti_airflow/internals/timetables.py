@@ -253,19 +253,13 @@ def describe_schedule(dag: Any, encoded: dict[str, Any], findings: Findings) -> 
         "assets.AssetOrTimeSchedule",
     ):
         schedule.asset_condition = encoded["__var"]["asset_condition"]
-        batches_events = encoded["__var"].get("batch_asset_events", True)
+        schedule.batches_events = encoded["__var"].get("batch_asset_events", True)
         # Before Airflow 3.4, which has added that field, the next run always takes them.
         schedule.drops_events_of_pause = (
             "batch_asset_events" in encoded["__var"] and not dag.catchup
         )
         if (encoded := encoded["__var"].get("timetable", {})) == {}:
-            schedule.batches_events = batches_events
             return schedule
-        if not batches_events:
-            findings.warnings.append(
-                "with AssetOrTimeSchedule, one run takes all waiting asset events. Pass batch_asset_events=True, "
-                "or use a separate DAG for one run per event"
-            )
     kind = encoded["__type"].removeprefix(_PACKAGE)
     if kind == "simple.OnceTimetable":
         findings.warnings.append(

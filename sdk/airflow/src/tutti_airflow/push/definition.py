@@ -229,7 +229,9 @@ def workflows_of(
         **(_ASSET_SETTINGS if holds_events else {}),
     }
     if dag.schedule.drops_events_of_pause:
-        workflow["start_on_resume"] = False
+        workflow["drop_events_while_paused"] = True
+    if start_on and dag.schedule.time_triggers and not holds_events:
+        workflow["batch_events"] = False
     return [
         *joins,
         {
