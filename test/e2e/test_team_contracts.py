@@ -165,6 +165,35 @@ def test_both_remedies_for_a_param_that_is_not_passed_work(books: Team, body: st
     assert "[keep_day], which is no param" in deploy(default.replace("days", "day"), 30)
 
 
+def test_a_new_param_of_a_template_names_the_callers_that_have_it(shop: Team, books: Team) -> None:
+    books.write("archive", "params: {region: eu}\n  jobs: [job: {id: a, type: SHOP.trim}]")
+    books.write("other", "jobs: [job: {id: a, type: SHOP.trim}]")
+    assert "warning" not in books.deploy()
+    shop.write("trim", TRIM.replace("keep_days: 30", "keep_days: 30, region: us"), "template")
+    [line] = [line for line in shop.deploy().splitlines() if "does not pass a new param" in line]
+    assert f"{books.name}.archive" in line
+    shop.write("trim", TRIM.replace("keep_days: 30", "keep_days: 31, region: us"), "template")
+    assert "does not pass" not in shop.deploy()
+
+
+def test_a_pushed_template_names_the_callers_that_have_its_new_param(node: LoginNode) -> None:
+    def push(params: str) -> str:
+        file = node.folder / "tidy.yaml"
+        file.write_text(
+            f"tutti: 2\ntemplate: {{id: tidy, params: {{{params}}}, jobs: [job: {{id: a, type: noop}}]}}"
+        )
+        variables = {"TUTTI_SERVER": node.url, "TUTTI_TOKEN": node.admin_token}
+        done = tutti_at(node.folder, "template", "push", file, **variables)
+        return done.stdout + done.stderr
+
+    push("days: 1")
+    node.push(
+        "tutti: 2\nworkflow: {id: tidies, params: {region: eu}, jobs: [job: {id: a, type: tidy}]}"
+    )
+    assert "does not pass" not in push("days: 1, mode: soft")
+    assert "[region] gets the template's default" in push("days: 1, region: us")
+
+
 def test_a_template_is_warned_about_its_own_call(books: Team) -> None:
     books.write(
         "all", "params: {keep_days: 90}\n  jobs: [job: {id: a, type: SHOP.trim}]", "template"

@@ -308,6 +308,10 @@ private:
     if (!is_broken && !change.empty() && !is_own(user))
       report(index, consequence_kind::changed_dependent, user,
              "changes with its next run" + (is_visible(user) ? ": " + change : std::string{}));
+    if (const auto unpassed = engine::newly_unpassed_param(before, after))
+      report(index, consequence_kind::unpassed_param, user,
+             "does not pass a new param"
+               + (is_visible(user) ? ": " + *unpassed : ", although it has one of that name"));
     return report_consumers(index, engine::views::affected_consumers(before, after,
                                                                      planned_signals(index)));
   }

@@ -9,6 +9,7 @@
 #include "runtime/engine/rows/template_history.hpp"
 #include "runtime/engine/rules/params/template_changes.hpp"
 #include "runtime/engine/rules/params/template_link.hpp"
+#include "runtime/engine/rules/params/unpassed_params.hpp"
 #include "runtime/engine/state/deployment.hpp"
 #include "runtime/model/template_calls.hpp"
 #include "runtime/views/rows.hpp"
@@ -31,10 +32,11 @@ namespace tutti::http {
 namespace {
 
 /// One line for each active workflow that works with the stored template, but not with `next`.
-/// `consumers` gets the warnings about those that need the signal events of the template's users.
+/// `warnings` gets those that break nothing: about users that do not pass a new param, and about
+/// the workflows that need the signal events of the template's users.
 result<std::vector<std::string>> users_broken_by(const api_deps& deps, const request& incoming,
                                                  const model::job_template& next,
-                                                 std::set<std::string>& consumers) {
+                                                 std::set<std::string>& warnings) {
   constexpr std::size_t lines_max = 100;
   constexpr int pages_max = 100;
   const auto before = engine::views::templates_of(deps.rows);
@@ -57,12 +59,19 @@ result<std::vector<std::string>> users_broken_by(const api_deps& deps, const req
       if (!problems.empty())
         lines.push_back(fmt::format("this breaks the workflow [{}] of [{}]: {}", user.workflow_id,
                                     user.owner, problems.front()));
-      if (consumers.size() >= lines_max)
+      if (warnings.size() >= lines_max)
         continue;
-      const auto producer = TUTTI_TRY(engine::with_current_templates(
-        stored->workflow, {.find = after, .language = deps.language.get()}));
-      const auto affected = TUTTI_TRY(consumer_warnings(deps, incoming, producer, after));
-      consumers.insert(affected.begin(), affected.end());
+      const auto with_templates = [&](const engine::template_reader& find) {
+        return engine::with_current_templates(stored->workflow,
+                                              {.find = find, .language = deps.language.get()});
+      };
+      const auto present = TUTTI_TRY(with_templates(before));
+      const auto planned = TUTTI_TRY(with_templates(after));
+      if (const auto unpassed = engine::newly_unpassed_param(present, planned))
+        warnings.insert(fmt::format("the workflow [{}] of [{}] does not pass a new param: {}",
+                                    user.workflow_id, user.owner, *unpassed));
+      const auto affected = TUTTI_TRY(consumer_warnings(deps, incoming, planned, after));
+      warnings.insert(affected.begin(), affected.end());
     }
     if (!page.more)
       return lines;
@@ -98,14 +107,14 @@ result<std::vector<std::string>> check_template_change(const api_deps& deps,
     = TUTTI_TRY(engine::views::templates_of(deps.rows)(definition.job_type, definition.version));
   if (!stored || stored->definition == definition)
     return std::vector<std::string>{};
-  std::set<std::string> consumers;
-  auto lines = TUTTI_TRY(users_broken_by(deps, incoming, next, consumers));
+  std::set<std::string> warnings;
+  auto lines = TUTTI_TRY(users_broken_by(deps, incoming, next, warnings));
   if (!lines.empty() && !allows_breaking && (definition.steps || stored->definition->steps))
     return error{ec::conflict,
                  "the change would break users of the template; push it as another version, or "
                  "pass --allow-breaking (allow_breaking=true)",
                  std::move(lines)};
-  lines.insert(lines.end(), consumers.begin(), consumers.end());
+  lines.insert(lines.end(), warnings.begin(), warnings.end());
   if (const auto project = model::project_of_template(*stored);
       !project.empty() && stored->definition->steps)
     lines.push_back(fmt::format("the workflows of project [{}] keep the deployed revision, and its "

@@ -109,4 +109,13 @@ std::vector<std::string> unpassed_param_warnings(const model::workflow& caller,
   return warnings;
 }
 
+std::optional<std::string> newly_unpassed_param(const model::workflow& before,
+                                                const model::workflow& after) {
+  const auto known = unpassed_param_warnings(before);
+  for (auto& warning : unpassed_param_warnings(after))
+    if (std::ranges::count(known, warning) == 0)
+      return std::move(warning);
+  return std::nullopt;
+}
+
 } // namespace tutti::engine

@@ -11,4 +11,9 @@ namespace tutti::engine {
 std::vector<std::string> unpassed_param_warnings(const model::workflow& caller,
                                                  const template_reader& find = {});
 
+/// The first such warning that a change of templates causes. A template can gain a param that its
+/// caller has too, and the caller's push could not warn of that.
+std::optional<std::string> newly_unpassed_param(const model::workflow& before,
+                                                const model::workflow& after);
+
 } // namespace tutti::engine
