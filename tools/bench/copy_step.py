@@ -4,12 +4,14 @@
 build/data/bin/python tools/bench/copy_step.py [--rows N] [--row-bytes N] [--sources NAME ...]
 
 The host is started cold, without a node, and its time includes the start. DuckDB's time is only that of its statement. For PostgreSQL it
-follows psql's \\copy to a file, and the server's time counts for neither. Needs what tools/dev/setup --tests installs."""
+follows psql's \\copy to a file, and the server's time counts for neither. The times for CSV are the medians of three rounds.
+Needs what tools/dev/setup --tests installs."""
 
 import argparse
 import os
 import pathlib
 import resource
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -32,6 +34,8 @@ GERMAN_FILE = "read_csv('orders.csv', delim = ';', decimal_separator = ',', time
 CHECKSUM = (
     "select count(*), sum(hash(id, customer, zip, total::decimal(12, 2), ordered, paid)) from '{}'"
 )
+ROW_COUNT = 1_000_000
+CSV_ROUNDS = 3
 # In a process of its own, because a child inherits the peak memory of its parent.
 DUCKDB = """import duckdb, sys, time
 link, started = duckdb.connect(sys.argv[1]), time.process_time()
@@ -68,9 +72,13 @@ def run_step(settings: dict[str, Any], connections: dict[str, Any]) -> tuple[flo
 
 def from_csv(query: str) -> tuple[float, float, float]:
     run_duckdb(f"copy ({GERMAN_ROWS.format(query)}) to 'orders.csv' (delimiter ';')")
-    return run_duckdb(f"copy (from {GERMAN_FILE}) to 'peer.parquet'")[0], *run_host(
-        {"path": "orders.csv"}, None
-    )
+    statement = f"copy (from {GERMAN_FILE}) to 'peer.parquet'"
+    rounds = [
+        (run_duckdb(statement)[0], *run_host({"path": "orders.csv"}, None))
+        for _ in range(CSV_ROUNDS)
+    ]
+    peer, seconds, memory = zip(*rounds, strict=True)
+    return statistics.median(peer), statistics.median(seconds), max(memory)
 
 
 def from_duckdb(query: str) -> tuple[float, float, float]:
@@ -103,7 +111,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--rows", type=int, default=1_000_000)
+    parser.add_argument("--rows", type=int, default=ROW_COUNT)
     parser.add_argument(
         "--row-bytes", type=int, default=0, help="widens a text column to this size"
     )
@@ -127,7 +135,10 @@ def main() -> None:
                 f"{name:10}  DuckDB {peer:5.2f} s  step {seconds:5.2f} s  {memory:4.0f} MB",
                 flush=True,
             )
-            verdict.at_most(f"the CPU time from {name}, s", seconds, 1 + 3 * peer)
+            if name == "csv" and options.rows >= ROW_COUNT and not options.row_bytes:
+                verdict.at_most("the CPU time from csv, over DuckDB's", seconds / peer, 1.8)
+            else:
+                verdict.at_most(f"the CPU time from {name}, s", seconds, 1 + 3 * peer)
             os.chdir(ROOT)
 
 

@@ -81,7 +81,8 @@ def identifiers(array: Array) -> Array:
 
 
 def has_only(data: bytes, characters: bytes) -> bool:
-    return not data.translate(None, characters)
+    # The first bytes reject most columns of another type.
+    return not data[:100].translate(None, characters) and not data.translate(None, characters)
 
 
 def can_cast(array: Array, arrow_type: object) -> bool:

@@ -215,13 +215,14 @@ def _regular_kind(reader: CellReader, array: Array) -> str | None:
         return kind
     if (
         lengths["max"] <= 5
-        and pc.all(pc.match_substring_regex(array, f"^{TYPED}?(?i:true|false)$")).as_py()
+        and pc.all(pc.match_substring_regex(array.unique(), f"^{TYPED}?(?i:true|false)$")).as_py()
     ):
         return "boolean"
+    dates = ["date"] if lengths["max"] <= len("2026-01-31") else []
     return next(
         (
             name
-            for name in ("date", "timestamp", "timestamptz")
+            for name in (*dates, "timestamp", "timestamptz")
             if reader.regular(array, name) is not None
         ),
         None,

@@ -58,6 +58,8 @@ def readings(text: str) -> dict[str, str]:
     """
     if len(text) > 1000:
         return {}
+    if text.isascii() and text.isdigit():
+        return dict.fromkeys(_PATTERNS, text)
     text = text.translate(_SYMBOLS)
     sign = "-"
     if text.startswith("(") and text.endswith(")"):

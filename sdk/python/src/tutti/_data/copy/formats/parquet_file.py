@@ -28,6 +28,9 @@ from tutti._data.errors import DataError
 _UNTYPED_KEY = b"tutti.untyped"
 _BATCH_ROWS_MAX = 4096
 _ROW_GROUP_BYTES = 16 << 20
+# When the dictionary of a column in a row group reaches this size, the remaining values are stored
+# plainly. With Arrow's default of 1 MiB, hashing unique values takes most of the time of a write.
+_DICTIONARY_BYTES = 256 << 10
 # From these days on, Spark's legacy calendar and time zones agree with Parquet's. They count from 1970.
 _FIRST_GREGORIAN_DATE = -141_427  # 1582-10-15
 _FIRST_GREGORIAN_TIMESTAMP = -25_567  # 1900-01-01
@@ -215,6 +218,8 @@ def write(rows: Rows, path: str, location: Location) -> None:
         field.with_metadata({_UNTYPED_KEY: "yes"}) if column.is_untyped else field
         for field, column in zip(schema_of(rows.columns), rows.columns, strict=True)
     )
-    with pyarrow.parquet.ParquetWriter(path, schema) as writer:
+    with pyarrow.parquet.ParquetWriter(
+        path, schema, dictionary_pagesize_limit=_DICTIONARY_BYTES
+    ) as writer:
         for group in tables(record_batches(rows, schema), _ROW_GROUP_BYTES):
             writer.write_table(group)
