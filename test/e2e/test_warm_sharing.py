@@ -1,5 +1,8 @@
 """Workflows share warm parents, and each still gets the result of a new interpreter."""
 
+import os
+import shutil
+
 import pytest
 from executor_harness import executor_port
 from harness import ROOT, eventually
@@ -131,6 +134,44 @@ def test_the_next_job_gets_a_library_that_has_changed(node, call, tmp_path, chan
         (2, False),
         (2, True),
     ]
+
+
+@pytest.mark.parametrize("changed", ["linked.py", "linked.txt"])
+def test_a_new_link_to_a_library_keeps_the_parent_but_a_link_in_its_place_does_not(
+    node, call, tmp_path, changed
+):
+    (directory := tmp_path / "site-packages").mkdir()
+    (directory / "linked.py").write_text("VALUE = 'a' + open(__file__[:-2] + 'txt').read()")
+    (directory / "linked.txt").write_text("a")
+    job = call("evaluate", {"expression": "__import__('linked').VALUE"}, {"preload": ["linked"]})
+    job["env"]["PYTHONPATH"] += f":{directory}"
+
+    def run():
+        (directory / "unrelated").touch()  # Makes the parent check the installed files now.
+        shown = Run(node, job).wait().shown()
+        (directory / "unrelated").unlink()
+        return shown["value"], shown["is_warm"]
+
+    assert run() == ("aa", True)
+    os.link(file := directory / changed, tmp_path / "in-another-environment")
+    assert run() == ("aa", True)
+    # Another version from an installer's cache, with the same size and modification time.
+    (cached := tmp_path / "cached").write_text(file.read_text().replace("'a'", "'b'"))
+    shutil.copystat(file, cached)
+    file.unlink()
+    os.link(cached, file)
+    assert run()[1] is False
+
+
+def test_a_module_that_one_job_imports_late_does_not_reach_the_next(node, call, tmp_path):
+    (package := tmp_path / "site-packages/lazy").mkdir(parents=True)
+    (package / "__init__.py").write_text("def use():\n    import lazy.part\n")
+    (package / "part.py").touch()
+    expression = "[hasattr(lazy := __import__('lazy'), 'part'), lazy.use()][0]"
+    job = call("evaluate", {"expression": expression}, {"preload": ["lazy"]})
+    job["env"]["PYTHONPATH"] += f":{package.parent}"
+    run = Run(node, job, job, job).wait()
+    assert [run.shown(index)["value"] for index in range(3)] == [False] * 3
 
 
 @pytest.mark.parametrize(

@@ -55,8 +55,7 @@ class ImportInputs:
         self._recorded_modules: set[str] = set()
         self._variables = set(_NATIVE_NAMES)
         self._clock = ClockReads()
-        # The files that the imports have read. Here and below, the values are change times in
-        # nanoseconds, and 0 means that the file is missing.
+        # The files that the imports have read. Here and below, the values are from `_version`.
         self._data_files: dict[str, int] = {}
         self._written_files: set[str] = set()
         self._started = time.time()
@@ -99,10 +98,10 @@ class ImportInputs:
     def _record_open(self, file: Any, mode: str = "r", *args: Any, **kwargs: Any) -> None:
         path = os.path.abspath(os.fsdecode(file))
         # A file that the imports write is no input, and may not outlast the first job.
-        if mode.strip("bt") != "r" or (changed := _change_time(path)) / 1e9 > self._started:
+        if mode.strip("bt") != "r" or _has_changed_since(path, self._started):
             self._written_files.add(path)
         elif not path.startswith(_VOLATILE_DIRECTORIES):
-            self._data_files.setdefault(path, changed)
+            self._data_files.setdefault(path, _version(path))
 
     def record_files(self, immutable: Iterable[str]) -> None:
         """Records the files and directories to check later. Call it after the imports.
@@ -114,24 +113,22 @@ class ImportInputs:
             if not f"{path}/".startswith(skipped):
                 self._directories[path] = _change_time(path)
                 self._listings[path] = self._relevant_entries(path)
-        self._loose_files[sys.executable] = _change_time(sys.executable)
-        for path, changed in self._data_files.items():
+        self._loose_files[sys.executable] = _version(sys.executable)
+        for path, version in self._data_files.items():
             # A missing file that exists by now is a cache.
             if (
                 path not in self._written_files
                 and not path.startswith(skipped)
-                and (changed or not _change_time(path))
+                and (version or not _version(path))
             ):
-                (self._installed_files if is_installed(path) else self._loose_files)[path] = changed
+                (self._installed_files if is_installed(path) else self._loose_files)[path] = version
         for name in sys.modules.keys() - self._recorded_modules:
             if (path := file_of(sys.modules.get(name))) and not path.startswith(skipped):
                 files = self._installed_files if is_installed(path) else self._loose_files
-                changed = _change_time(path)
                 # If the file was replaced during the imports, its old content may have been
-                # imported. No file has the time -1, so the parent then counts as stale.
-                files[path] = (
-                    -1 if self._started < changed / 1e9 < time.time() else files.get(path, changed)
-                )
+                # imported. No file has the version -1, so the parent then counts as stale.
+                is_replaced = _has_changed_since(path, self._started)
+                files[path] = -1 if is_replaced else files.get(path) or _version(path)
             self._recorded_modules.add(name)
 
     def have_changed(self) -> bool:
@@ -223,5 +220,37 @@ def _change_time(path: str) -> int:
         return 0
 
 
+def _may_be_linked(path: str, status: os.stat_result) -> bool:
+    """uv and conda install a package as hard links to their cache. Creating or deleting any other
+    environment with that package then updates the change time of its files.
+    """
+    return status.st_nlink > 1 or is_installed(path)
+
+
+def _version(path: str) -> int:
+    """Returns a number that changes when the file does, or 0 if the file is missing."""
+    try:
+        status = os.stat(path)
+    except OSError:
+        return 0
+    if _may_be_linked(path, status):
+        return hash((status.st_ino, status.st_size, status.st_mtime_ns, status.st_mode))
+    return status.st_ctime_ns
+
+
+def _has_changed_since(path: str, start: float) -> bool:
+    """Whether the file was written or replaced between `start` and now."""
+    try:
+        status = os.stat(path)
+    except OSError:
+        return False
+    changed = status.st_ctime
+    if changed > start and _may_be_linked(path, status):
+        # A new link elsewhere changes neither the file's content nor its directory.
+        directory = os.path.dirname(os.path.realpath(path))
+        changed = min(changed, max(status.st_mtime, _change_time(directory) / 1e9))
+    return start < changed < time.time()
+
+
 def _any_changed(files: dict[str, int]) -> bool:
-    return any(_change_time(path) != before for path, before in files.items())
+    return any(_version(path) != before for path, before in files.items())
