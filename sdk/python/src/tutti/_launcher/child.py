@@ -111,15 +111,10 @@ class Template:
         """Call it within `importing`, which also records what the first calls of the libraries read."""
         with without_native_exit_handlers():
             import_modules(modules)
-            # The SDK's calls read no date.
+            # The entry point makes the calls that each job would otherwise make first. They read
+            # no date.
             with contextlib.suppress(Exception):
-                untraced(self.rehearse_libraries)()
-
-    def rehearse_libraries(self) -> None:
-        """Lets the entry point make the calls to libraries that it would otherwise make first in each job."""
-        module = sys.modules.get(self._entry.partition(":")[0])
-        if rehearse := getattr(module, "rehearse_libraries", None):
-            rehearse()
+                untraced(sys.modules[self._entry.partition(":")[0]].rehearse_libraries)()
 
     def _capture(self, directories: dict[str, int]) -> None:
         """Called after the imports. Each job gets the `directories` that they have created, with these modes."""

@@ -58,7 +58,7 @@ def serve(template: child.Template, entry: str, preload: list[str]) -> NoReturn:
             untraced(lambda: importlib.import_module(module).warm_up())()
         template.preload(preload)
     rehearse = getattr(sys.modules.get(module), "rehearse", None)
-    prepare_for_forks([template.rehearse, rehearse, template.rehearse_libraries])
+    prepare_for_forks([template.rehearse, rehearse])
     merge_pages()
     parent = _Parent(channel, template, null)
     channel.send(b"ready %d" % (resident_bytes() >> 10))
@@ -152,7 +152,7 @@ class _Parent:
             self._template.become_branch(directory)
             with self._template.importing():
                 self._template.preload(modules)
-            prepare_for_forks([self._template.rehearse_libraries])
+            prepare_for_forks([])
             memory_kb = private_kb()
             branch = _Parent(self._channel, self._template, self._null)
             os.write(writer, b"%d" % memory_kb)

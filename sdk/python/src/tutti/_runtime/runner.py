@@ -28,7 +28,6 @@ import io
 import json
 import os
 import sys
-import warnings
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -45,6 +44,7 @@ from tutti._runtime.call import (
 )
 from tutti._runtime.context import CONTEXT_PARAM, StepContext
 from tutti._runtime.exceptions import exception_outputs
+from tutti._runtime.first_calls import rehearse_libraries as rehearse_libraries  # For the launcher.
 from tutti._runtime.in_place import checked_imports, enter_project_directory, is_in_place
 from tutti._runtime.leftovers import Leftovers
 from tutti._runtime.observer import Observer
@@ -55,13 +55,11 @@ from tutti._runtime.retries import limit_retries
 from tutti._runtime.run_warnings import report_warnings, warn
 from tutti._runtime.seeds import process_seeds
 from tutti._runtime.server import StepServer
-from tutti._runtime.snapshot import Snapshot
 from tutti._runtime.summaries import Summaries
 from tutti._values import project_directory
 from tutti._values.codec import Codec
 from tutti._values.environment_arguments import with_environment_values
 from tutti._values.exact import EXACT
-from tutti._values.frames import to_frame
 from tutti._values.hints import hinted_outputs
 from tutti._values.names import resolve
 from tutti._values.params import Param, to_outputs
@@ -112,26 +110,6 @@ def rehearse() -> None:
             )
         )
     _print_losses(codec, plan)
-
-
-def rehearse_libraries() -> None:
-    """Like `rehearse`, for the code that receives a data frame. Branches call it too.
-
-    It depends only on the preloaded modules, and never on what earlier steps have done. It must
-    start no thread, because a fork would lack it.
-    """
-    # A push lists this module if the steps exchange pandas frames.
-    if "pyarrow.pandas_compat" not in sys.modules:
-        return
-    from tutti._values.summary import summarize
-
-    pandas, pyarrow = sys.modules["pandas"], sys.modules["pyarrow"]
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore")
-        sample = pandas.DataFrame({"count": [1, 2], "share": [0.5, 0.5], "name": ["a", "b"]})
-        frame = to_frame(pyarrow.Table.from_pandas(sample, nthreads=1))
-        summarize(frame)
-        Snapshot(frame, is_argument=True)
 
 
 @functools.cache  # An interpreter that is reused has the path already.

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import io
 import os
 import sys
 from collections.abc import Iterator
@@ -30,7 +31,7 @@ _KEPT_BYTES_MAX = 8 << 20
 _KEPT_BLOBS_MAX = 16
 
 # The latest downloads of a reused interpreter, oldest first, by workflow, instance and SHA-256. The
-# iterations of a loop often share an input. Each step decodes it again, and so gets its own value.
+# iterations of a loop often share an input.
 _kept_blobs: dict[tuple[Any, ...], bytes] = {}
 
 
@@ -159,18 +160,30 @@ class StepServer(BlobStore):
     def get(self, ref: BlobRef, name: str = "blob") -> str:
         if path := self._pending.get(ref["sha256"]):
             return super().get({"path": path}, name)
-        key = ref.get("workflow_id"), ref.get("instance_id"), ref["sha256"]
-        if (content := _kept_blobs.pop(key, None)) is not None:
-            _kept_blobs[key] = content  # It is now the latest.
+        if hasattr(sys, "_tutti_session") and ref.get("size", sys.maxsize) <= _KEPT_BYTES_MAX:
+            content = self.read(ref)
             with open(path := self.new_path(name), "wb") as file:
                 file.write(content)
             return path
         with _blaming_the_platform():
-            path = self._blobs.get(ref, name)
-        if hasattr(sys, "_tutti_session") and os.path.getsize(path) <= _KEPT_BYTES_MAX:
-            with open(path, "rb") as download:
-                _keep_blob(key, download.read())
-        return path
+            return self._blobs.get(ref, name)
+
+    def read(self, ref: BlobRef) -> bytes:
+        if ref["sha256"] in self._pending:
+            return super().read(ref)
+        key = ref.get("workflow_id"), ref.get("instance_id"), ref["sha256"]
+        content = _kept_blobs.pop(key, None) or self._download(ref)
+        if hasattr(sys, "_tutti_session") and len(content) <= _KEPT_BYTES_MAX:
+            _keep_blob(key, content)
+        return content
+
+    def _download(self, ref: BlobRef) -> bytes:
+        from tutti._http.blobs import download
+
+        (connection, api), content = self._link, io.BytesIO()
+        with _blaming_the_platform():
+            connection.run(download(api, ref, content))
+        return content.getvalue()
 
     def read_range(self, ref: BlobRef, offset: int, size: int) -> bytes:
         if ref["sha256"] in self._pending:

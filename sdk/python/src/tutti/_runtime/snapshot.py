@@ -14,6 +14,7 @@ import contextlib
 import enum
 import functools
 import itertools
+import math
 import pickle
 import sys
 import types
@@ -31,6 +32,8 @@ COST_MAX = 16 << 20  # In pickled bytes.
 _OBJECT_COST = 1500
 _ITEMS_MAX = 50_000
 _CELLS_MAX = 1_000_000
+# Polars copies all its data to pickle it, so of a larger frame only some rows are read.
+_POLARS_CELLS_MAX = 100_000
 # Of a large buffer, only about this many evenly spaced blocks are hashed.
 _BLOCK_BYTES, _BLOCKS_MAX = 4096, 4096
 _DEFINITIONS = (types.FunctionType, types.ModuleType, type)
@@ -133,11 +136,16 @@ def _library_state(value: Any) -> Any:
     """
     cls = type(value)
     if hasattr(cls, "iloc") and cls.__module__.startswith(("pandas", "geopandas")):
-        rows = value.iloc[:: value.size // _CELLS_MAX + 1]
-        columns = itertools.islice(column_arrays(rows if rows.ndim == 2 else rows.to_frame()), 2000)
-        return value.shape, rows.axes, [(name, _column_state(cells)) for name, cells in columns]
+        rows = value if value.size < _CELLS_MAX else value.iloc[:: value.size // _CELLS_MAX + 1]
+        frame = rows if rows.ndim == 2 else rows.to_frame()
+        columns = itertools.islice(column_arrays(frame), 2000)
+        states = [(name, _column_state(cells)) for name, cells in columns]
+        return value.shape, frame.index, list(frame.columns.names), states
     if cls.__module__.startswith("pandas") and hasattr(cls, "_ndarray"):
         return str(value.dtype), value._ndarray
+    if cls.__module__.startswith("polars") and hasattr(cls, "shape"):
+        step = math.prod(value.shape) // _POLARS_CELLS_MAX + 1
+        return (value.shape, value[::step].__getstate__()) if step > 1 else None
     if cls.__module__.startswith("scipy.sparse") and hasattr(cls, "sort_indices"):
         return value.shape, value.nnz, f"{value.data.sum():.5g}"
     if cls.__module__.startswith("torch") and hasattr(cls, "detach"):
@@ -197,8 +205,11 @@ class _Checksum:
 
     def write(self, data: Any, bytes_per_cost: int = 1) -> None:
         view = pickle.PickleBuffer(data).raw()
-        for start in range(0, len(view), max(_BLOCK_BYTES, len(view) // _BLOCKS_MAX)):
-            self.value = zlib.crc32(view[start : start + _BLOCK_BYTES], self.value)
+        if len(view) <= _BLOCK_BYTES * _BLOCKS_MAX:
+            self.value = zlib.crc32(view, self.value)
+        else:
+            for start in range(0, len(view), len(view) // _BLOCKS_MAX):
+                self.value = zlib.crc32(view[start : start + _BLOCK_BYTES], self.value)
         self.spend(min(len(view), _BLOCK_BYTES * _BLOCKS_MAX) // bytes_per_cost)
 
     def spend(self, cost: int) -> None:

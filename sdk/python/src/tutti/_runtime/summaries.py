@@ -98,8 +98,11 @@ class Summaries:
             report["params"][_OUTPUT] = {"type": "STRING", "value": text}
             # A full disk must not cost the step its result.
             with open(f"{path}.new", "w", encoding="utf-8") as copy:
-                json.dump(report, copy, ensure_ascii=False)
-            os.replace(copy.name, path)
+                copy.write(json.dumps(report, ensure_ascii=False))
+            # Renaming over an existing file makes ext4 write the new one to disk.
+            with contextlib.suppress(FileNotFoundError):
+                os.remove(path)
+            os.rename(copy.name, path)
 
     def _text(self) -> str:
         arguments = self._arguments | {
@@ -139,6 +142,9 @@ class Summaries:
                 return "***"
             return part if len(part) <= chars else part[:chars] + "…"
         if isinstance(part, list):
+            # Most rows of a table have nothing to cut or replace.
+            if self._secrets.is_empty() and _are_short_strings(part, chars):
+                return part
             return [self._shortened(item, count, chars) for item in part]
         if not isinstance(part, dict):
             return part
@@ -153,6 +159,10 @@ class Summaries:
             for key, item in part.items()
             if count or key != "columns"
         }
+
+
+def _are_short_strings(items: list[Any], chars: int) -> bool:
+    return set(map(type, items)) == {str} and max(map(len, items)) <= chars
 
 
 def _is_large(summary: dict[str, Any]) -> bool:

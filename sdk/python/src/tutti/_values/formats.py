@@ -10,20 +10,24 @@ pickle is stored.
 
 from __future__ import annotations
 
+import functools
 import importlib
+import io
 import os
+import pickle
 import sys
 from typing import Any, BinaryIO, Literal
 
 from tutti._values import frames, portable_pickle
 from tutti._values.secrets import Secrets
-from tutti._values.store import BlobRef, BlobStore
+from tutti._values.store import BlobRef, BlobStore, is_small
 from tutti._values.trees import require_store
 from tutti.errors import EncodingError, UntrustedValue
 
 BLOB_KINDS = frozenset({"pandas", "polars", "arrow", "numpy", "pickle"})
 INLINE_BYTES_MAX = 1024
 _NUMPY_HEADER_BYTES_MAX = 1 << 20
+_KEPT_FRAMES_MAX = 4
 # What a format keeps of a value: everything, the values but not all types, or not even those.
 _Fidelity = Literal["exact", "values", "none"]
 
@@ -64,14 +68,14 @@ def _write_arrow(table: Any, path: str) -> _Fidelity:
     )
 
 
-def _read_arrow(path: str) -> Any:
+def read_arrow(file: BinaryIO) -> Any:
     pyarrow = importlib.import_module("pyarrow")
-    with pyarrow.OSFile(path) as file:
-        if file.size() >= frames.THREADED_BYTES_MIN:
-            return pyarrow.ipc.open_file(file).read_all()
+    if isinstance(file, io.BytesIO):
         # pyarrow reads a file in other threads, but a buffer in this one.
         options = pyarrow.ipc.IpcReadOptions(use_threads=False)
-        return pyarrow.ipc.open_file(file.read_buffer(), options=options).read_all()
+        return pyarrow.ipc.open_file(file.getvalue(), options=options).read_all()
+    with pyarrow.OSFile(file.name) as native_file:
+        return pyarrow.ipc.open_file(native_file).read_all()
 
 
 def _write_pandas(frame: Any, path: str) -> _Fidelity:
@@ -152,8 +156,6 @@ class _PickleFile:
 
 
 def _pickle(value: Any, store: BlobStore | None, is_portable: bool = False) -> _PickleFile:
-    import pickle
-
     output, module = _PickleFile(store), sys.modules.get("cloudpickle", pickle)
     try:
         portable_pickle.dump(module, value, output) if is_portable else module.dump(
@@ -233,19 +235,37 @@ def read_blob(ref: BlobRef, kind: str, store: BlobStore, trust: bool) -> Any:
         )
     if is_pickle and "data" in ref:
         return portable_pickle.load(importlib.import_module("base64").b64decode(ref["data"]))
+    if is_small(ref):
+        return _read(io.BytesIO(read_bytes(ref, store)), "pickle" if is_pickle else kind)
     path = local_copy(ref, store)
     try:
         with open(path, "rb") as file:
-            if is_pickle:
-                return portable_pickle.load(file)
-            if kind == "numpy":
-                return _read_numpy(file)
-            if kind == "polars":
-                return importlib.import_module("polars").read_ipc(file)
-        table = _read_arrow(path)
-        return frames.to_frame(table) if kind == "pandas" else table
+            return _read(file, "pickle" if is_pickle else kind)
     finally:
         os.remove(path)
+
+
+def _read(file: BinaryIO, kind: str) -> Any:
+    if kind == "pickle":
+        return portable_pickle.load(file)
+    if kind == "numpy":
+        return _read_numpy(file)
+    if kind == "polars":
+        return importlib.import_module("polars").read_ipc(file)
+    if kind == "pandas" and isinstance(file, io.BytesIO) and hasattr(sys, "_tutti_session"):
+        return pickle.loads(_pickled_frame(file.getvalue()))
+    table = read_arrow(file)
+    return frames.to_frame(table) if kind == "pandas" else table
+
+
+@functools.lru_cache(maxsize=_KEPT_FRAMES_MAX)
+def _pickled_frame(content: bytes) -> bytes:
+    """Lets a reused interpreter decode the shared input of a loop once.
+
+    Loading a pickle is several times faster than converting from Arrow. Unlike `DataFrame.copy`,
+    it shares no labels or categories with the frames of earlier steps.
+    """
+    return pickle.dumps(frames.to_frame(read_arrow(io.BytesIO(content))), protocol=5)
 
 
 def write_bytes(data: bytes, file_format: str, store: BlobStore) -> BlobRef:

@@ -49,7 +49,11 @@ def to_frame(table: Any) -> Any:
     """Converts a table to a pandas frame, and applies the corrections that `_hints` has stored."""
     pandas = importlib.import_module("pandas")
     hints = json.loads((table.schema.metadata or {}).get(_HINTS, "{}"))
-    frame = table.to_pandas(use_threads=table.get_total_buffer_size() >= THREADED_BYTES_MIN)
+    if table.get_total_buffer_size() >= THREADED_BYTES_MIN:
+        frame = table.to_pandas()
+    else:  # In a fork, pyarrow's own allocator would first clear a new huge page.
+        pool = sys.modules["pyarrow"].system_memory_pool()
+        frame = table.to_pandas(use_threads=False, memory_pool=pool)
     for position, dtype in enumerate(frame.dtypes):
         if position in hints.get("objects", ()):
             cells = (

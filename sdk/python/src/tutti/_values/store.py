@@ -13,11 +13,19 @@ from typing import Any
 
 BlobRef = dict[str, Any]
 DIRECTORY_PREFIX = ".tutti-values-"
+# For less data, a temporary file costs more than decoding the value.
+_SMALL_BYTES_MAX = 1 << 20
 
 # A reader that needs more parts of a blob than this probably needs all of them.
 _RANGE_READS_MAX = 4
 # The results of a loop alternate between a table, its large entries, and their parts.
 _CACHED_PACKS_MAX = 4
+
+
+def is_small(ref: BlobRef) -> bool:
+    """Whether the content is known to be small enough to read it in memory."""
+    size = ref["part"][1] if "part" in ref else ref.get("size")
+    return isinstance(size, int) and size <= _SMALL_BYTES_MAX
 
 
 def file_states(path: str) -> dict[str, tuple[int, int]]:

@@ -87,9 +87,10 @@ def _label(value: Any) -> str:
     return value if type(value) is str else _plain_text(value) or f"<{type(value).__name__}>"
 
 
-def _cell_labels(cells: Iterable[Any]) -> Iterable[str | None]:
+def _cell_labels(cells: Any) -> Iterable[str | None]:
     if is_number_array(cells):
-        return map(str, cells)
+        # Python's numbers print faster, but would show more digits of a narrow float.
+        return map(str, cells.tolist() if cells.itemsize == 8 else cells)
     return (None if _class_name(cell) in _MISSING else _label(cell) for cell in cells)
 
 
@@ -111,12 +112,8 @@ def _table(shape: Iterable[int], columns: list[tuple[Any, Any, Iterable[Any]]]) 
 
 
 def _pandas_table(frame: Any) -> Summary:
-    head = (
-        frame.iloc[:ROWS_MAX].to_frame()
-        if frame.ndim == 1
-        else frame.iloc[:ROWS_MAX, :_COLUMNS_MAX]
-    )
-    index = head.index
+    columns = column_arrays(frame.iloc[:ROWS_MAX].to_frame() if frame.ndim == 1 else frame)
+    index = frame.index
     # The index is shown as a first column, unless it is just the default 0, 1, 2...
     has_labels = (
         type(index).__name__ != "RangeIndex"
@@ -124,13 +121,15 @@ def _pandas_table(frame: Any) -> Summary:
         or (index.start, index.step) != (0, 1)
     )
     labels = (
-        [("(index)" if index.name is None else index.name, index.dtype, index)]
+        [("(index)" if index.name is None else index.name, index.dtype, index[:ROWS_MAX])]
         if has_labels
         else []
     )
-    return _table(
-        frame.shape, labels + [(name, cells.dtype, cells) for name, cells in column_arrays(head)]
-    )
+    head = [
+        (name, cells.dtype, cells[:ROWS_MAX])
+        for name, cells in itertools.islice(columns, _COLUMNS_MAX)
+    ]
+    return _table(frame.shape, labels + head)
 
 
 def _polars_table(frame: Any) -> Summary:
