@@ -41,7 +41,7 @@ COMMANDS = ["ps", "runs", "failed", "attention", "starts"]
 SCHEDULED = 'scheduling_delay_seconds_count{trigger="time"}'
 SUCCEEDED = 'runs_ended_total{status="succeeded"}'
 MEMORY_GOAL_MB = 1500
-READ_GROWTH_GOAL = 2
+READ_GOAL_MS = 100
 MIDNIGHT_GOAL_S = 60
 
 Figures = dict[str, Any]
@@ -475,7 +475,7 @@ def measure(site: Installation, args: argparse.Namespace) -> None:
                 "ratio": large / small,
             },
         )
-        verdict.at_most(f"the growth of {what} as {user}", large / small, READ_GROWTH_GOAL)
+        verdict.at_most(f"the CPU time of {what} as {user}, ms", large, READ_GOAL_MS)
     site.nodes[0].kill()
     start = time.monotonic()
     site.nodes[0].start()

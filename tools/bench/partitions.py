@@ -1,14 +1,17 @@
 #!/usr/bin/env python3
-"""Measures whether the cost of an event depends on the number of partitions.
+"""Measures whether the cost of an event depends on the number of partitions, or on the length of a window.
 
-    tools/bench/partitions.py --bin build/release/bin [--partitions 1000,1000000] [--events 1000]
+    tools/bench/partitions.py --bin build/release/bin [--partitions 1000,1000000] [--windows 30,300] [--events 1000]
 
 For each size, a new node gets one event for each partition, and then a consumer with `start_on`, which stores a record for each. The
 benchmark then corrects random partitions, and reports the server's CPU time for each event with its run, and the time for a page of states.
+
+For each window, the consumer reads that many days up to its own. Each event adds the next day, and starts one run.
 """
 
 import argparse
 import concurrent.futures
+import contextlib
 import datetime as dt
 import json
 import pathlib
@@ -32,6 +35,8 @@ TIMEOUT_S = 3600
 FIRST_DAY = dt.date(1990, 1, 1)
 CONSUMER = """workflow: {id: totals, owner: bench, run_strategy: parallel, workflow_concurrency: 1000,
   start_on: {raw: {day: $day, region: $region}}, jobs: [job: {id: add, type: noop, announce: {totals: {day: $day, region: $region}}}]}"""
+WINDOW_CONSUMER = """workflow: {id: totals, owner: bench, run_strategy: parallel, workflow_concurrency: 1000,
+  start_on: {raw: {day: {from: $day-OFFSET, to: $day}}}, jobs: [job: {id: add, type: noop}]}"""
 # As many days as fit into a page, with all their regions; and 100 days of one region.
 PAGES = ("/api/v3/partitions?signal=totals", "/api/v3/partitions?signal=totals&params=region=r7")
 # The newest partitions, which these pages show, all get a run.
@@ -163,14 +168,45 @@ def measure(program: pathlib.Path, partitions: int, events: int) -> tuple[float,
             node.kill()
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
-    parser.add_argument("--bin", type=pathlib.Path, default=pathlib.Path("build/release/bin"))
-    parser.add_argument("--partitions", default="1000,1000000", help="the sizes to compare")
-    parser.add_argument("--events", type=int, default=1000)
-    options = parser.parse_args()
+def measure_window(program: pathlib.Path, days: int, events: int) -> float:
+    """The CPU milliseconds of an event that completes a window, with its run."""
+
+    def send_days(numbers: range) -> None:
+        with contextlib.closing(nodes.Link(node.address, 120)) as link:
+            for number in numbers:
+                status = link.post("/api/v3/signals", event(number * REGIONS, 0))[0]
+                verdict.require(status == 200, f"an event got status {status}")
+
+    with tempfile.TemporaryDirectory(prefix="tutti-partitions-") as folder:
+        node = nodes.Node(str(program), f"{folder}/data", nodes.Seat(), [])
+        node.start()
+        try:
+            consumer = WINDOW_CONSUMER.replace("OFFSET", str(days - 1))
+            node.call("POST", "/api/v3/workflows/yaml", consumer, "application/yaml")
+            send_days(range(days))
+            wait_for_runs(node, 1)
+            before = nodes.cpu_seconds(node.process)
+            send_days(range(days, days + events))
+            wait_for_runs(node, 1 + events)
+            return float((nodes.cpu_seconds(node.process) - before) * 1000 / events)
+        finally:
+            node.kill()
+
+
+def compare_windows(options: argparse.Namespace) -> None:
+    costs = []
+    for days in options.windows:
+        costs.append(measure_window(options.bin / "tuttid", days, options.events))
+        print(
+            f"a window of {days} days: {costs[-1]:.2f} ms of CPU for an event and its run",
+            flush=True,
+        )
+    verdict.at_most("the growth of that cost with the window", max(costs) / costs[0], GROWTH_MAX)
+
+
+def compare_partitions(options: argparse.Namespace) -> None:
     results = []
-    for size in map(int, options.partitions.split(",")):
+    for size in options.partitions:
         results.append(measure(options.bin / "tuttid", size, min(options.events, size)))
         print(
             f"{size} partitions: {results[-1][0]:.2f} ms of CPU for an event and its run, {results[-1][1]:.1f} ms for a page",
@@ -179,6 +215,25 @@ def main() -> None:
     costs, pages = zip(*results, strict=True)
     verdict.at_most("the growth of the cost of an event", max(costs) / costs[0], GROWTH_MAX)
     verdict.at_most("the slowest page, ms", max(pages), PAGE_MS_MAX)
+
+
+def sizes(text: str) -> list[int]:
+    return [int(size) for size in text.split(",") if size]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
+    parser.add_argument("--bin", type=pathlib.Path, default=pathlib.Path("build/release/bin"))
+    parser.add_argument(
+        "--partitions", type=sizes, default="1000,1000000", help="the sizes to compare"
+    )
+    parser.add_argument("--windows", type=sizes, default="30,300", help="the days to compare")
+    parser.add_argument("--events", type=int, default=1000)
+    options = parser.parse_args()
+    if options.partitions:
+        compare_partitions(options)
+    if options.windows:
+        compare_windows(options)
 
 
 if __name__ == "__main__":
