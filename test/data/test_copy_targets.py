@@ -238,6 +238,25 @@ def test_nested_parquet_columns_keep_their_types(copy):
     assert pyarrow.parquet.read_table("out.parquet") == pyarrow.parquet.read_table("in.parquet")
 
 
+@pytest.mark.parametrize("has_list", [False, True])
+def test_parquet_has_dictionaries_for_repeated_values(copy, has_list):
+    ids = range(70_000)
+    table = pa.table(
+        {
+            "id": ids,
+            "customer.name": [f"customer {number % 30_000}" for number in ids],
+            **({"tags": [["new"]] * len(ids)} if has_list else {}),
+        }
+    )
+    pyarrow.parquet.write_table(table, "in.parquet")
+    copy({"path": "in.parquet"}, {"path": "out.parquet"})
+    assert pyarrow.parquet.read_table("out.parquet") == pyarrow.parquet.read_table("in.parquet")
+    group = pyarrow.parquet.read_metadata("out.parquet").row_group(0)
+    assert [group.column(index).has_dictionary_page for index in range(group.num_columns)] == (
+        [True, True, True] if has_list else [False, True]
+    )
+
+
 @pytest.fixture(scope="module")
 def strict_table(postgres):
     postgres.psql("""create table copy_strict (id smallint primary key, code varchar(3), total numeric(5, 2), uid uuid, tags text[],

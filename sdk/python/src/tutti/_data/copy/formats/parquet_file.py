@@ -28,9 +28,7 @@ from tutti._data.errors import DataError
 _UNTYPED_KEY = b"tutti.untyped"
 _BATCH_ROWS_MAX = 4096
 _ROW_GROUP_BYTES = 16 << 20
-# When the dictionary of a column in a row group reaches this size, the remaining values are stored
-# plainly. With Arrow's default of 1 MiB, hashing unique values takes most of the time of a write.
-_DICTIONARY_BYTES = 256 << 10
+_SAMPLE_ROWS = 65_536
 # From these days on, Spark's legacy calendar and time zones agree with Parquet's. They count from 1970.
 _FIRST_GREGORIAN_DATE = -141_427  # 1582-10-15
 _FIRST_GREGORIAN_TIMESTAMP = -25_567  # 1900-01-01
@@ -218,8 +216,38 @@ def write(rows: Rows, path: str, location: Location) -> None:
         field.with_metadata({_UNTYPED_KEY: "yes"}) if column.is_untyped else field
         for field, column in zip(schema_of(rows.columns), rows.columns, strict=True)
     )
+    groups = tables(record_batches(rows, schema), _ROW_GROUP_BYTES)
+    group = next(groups, None)
     with pyarrow.parquet.ParquetWriter(
-        path, schema, dictionary_pagesize_limit=_DICTIONARY_BYTES
+        path, schema, use_dictionary=_dictionary_columns(group)
     ) as writer:
-        for group in tables(record_batches(rows, schema), _ROW_GROUP_BYTES):
+        while group is not None:
             writer.write_table(group)
+            group = next(groups, None)
+
+
+def _dictionary_columns(first_group: Any) -> list[str] | bool:
+    """Returns the columns that get dictionary encoding, or True for all.
+
+    A dictionary does not shrink a column of unique values, such as IDs, and building it would take
+    most of the time of the write. A list of names cannot select the parts of a nested column.
+    """
+    if (
+        first_group is None
+        or len(first_group) < _SAMPLE_ROWS
+        or any(map(pa.types.is_nested, first_group.schema.types))
+    ):
+        return True
+    sample = first_group.slice(0, _SAMPLE_ROWS)
+    return [
+        name
+        for name, column in zip(sample.column_names, sample.columns, strict=True)
+        if not _is_mostly_unique(column)
+    ]
+
+
+def _is_mostly_unique(column: Any) -> bool:
+    try:
+        return len(column.unique()) > 0.9 * len(column)
+    except pa.ArrowNotImplementedError:  # Arrow cannot hash some types, such as UUID.
+        return False
