@@ -12,6 +12,8 @@ from login_harness import LoginNode
 def start_server(page: str, directory: pathlib.Path) -> Node:
     if page == "docs/operate/roles.md":
         return LoginNode(directory, "--shards", 1, "--restricted-step-types", "payroll, hr-*")
+    if page.startswith("docs/reference/copy"):  # Otherwise the node would download the drivers.
+        return Node(directory, "--shards", 1, "--python", sys.executable)
     return Node(directory, "--shards", 1)
 
 

@@ -23,6 +23,8 @@ from markdown_pages import code_blocks
 WORKED_CASES = [
     "docs/guide/partitions.md",
     "docs/operate/roles.md",
+    "docs/reference/copy-files.md",
+    "docs/reference/copy.md",
     "docs/reference/deployments.md",
     "docs/reference/editions.md",
     "docs/reference/partitions.md",
