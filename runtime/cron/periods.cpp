@@ -175,6 +175,11 @@ std::size_t period_calendar::count_in(const model::day_window& days) const {
   const auto seconds = start_of_day(days.last + 1) - start_of_day(days.first);
   if (unit_ == model::period_unit::hour && seconds % period_hour_s == 0 && !business_days_)
     return static_cast<std::size_t>(seconds / period_hour_s);
+  // A change of the clock by a whole day leaves a date out.
+  const auto day_count = days.last + 1 - days.first;
+  if (unit_ == model::period_unit::day && !business_days_ && day_count > 0
+      && std::abs(seconds - day_count * period_day_s) < period_day_s / 2)
+    return static_cast<std::size_t>(day_count);
   return keys_in(days).size();
 }
 

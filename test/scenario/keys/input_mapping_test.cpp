@@ -18,6 +18,7 @@ namespace {
 
 class mapping_world : public world {
 public:
+  using world::rows_of_shard;
   using world::world;
 
   void push_window(const std::string& window, const std::string& more = {}) {
@@ -138,6 +139,27 @@ TEST_CASE("each arrival, correction and withdrawal starts exactly the keys that 
   std::size_t run_count = 0;
   run_model_seeds("1..8", [&](std::uint64_t seed) { run_count += compare_offsets(seed); });
   CHECK(run_count > 0);
+}
+
+TEST_CASE("the seeks for the next day of a window do not grow with its length") {
+  const auto seeks_for = [](int day_count) {
+    constexpr std::int64_t new_year = 20'454;
+    mapping_world w{true};
+    w.push_window(fmt::format("from: $day-{}, to: $day", day_count - 1));
+    for (auto day = new_year - day_count; day < new_year; ++day)
+      w.send_dates({std::stoi(model::compact_date_of(day))});
+    CHECK(w.started() == "20251231");
+    auto seeks = 0;
+    for (shard_no shard = 0; shard < w.options().shards; ++shard)
+      w.rows_of_shard(shard).on_read = [&](auto kind, auto) { seeks += kind == "scan" ? 1 : 0; };
+    w.send_dates({20260101});
+    for (shard_no shard = 0; shard < w.options().shards; ++shard)
+      w.rows_of_shard(shard).on_read = nullptr;
+    CHECK(w.started() == "20260101");
+    return seeks;
+  };
+  // Trying each key that reads the day would add 180.
+  CHECK(seeks_for(120) <= seeks_for(30) + 10);
 }
 
 TEST_CASE("why names the absent day of a window, and the start of the series") {

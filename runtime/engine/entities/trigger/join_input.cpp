@@ -166,6 +166,23 @@ held_events::range join_input::range_of(const join_key& key) const {
   return {.first = prefix_of(key, days.first), .last = prefix_of(key, days.last)};
 }
 
+result<std::optional<std::int64_t>> join_input::incomplete_until(const held_events& held,
+                                                                 const join_key& key) const {
+  const std::optional<std::int64_t> unknown;
+  if (!slides_ || mapping_.window_param().empty() || mapping_.allows_gaps() || mapping_.is_so_far())
+    return unknown;
+  const auto days = window_of(key);
+  for (auto day = days.last; day >= days.first; --day) {
+    const auto period = members_.whole_periods({.first = day, .last = day});
+    if (!members_.has_periods(period))
+      continue;
+    const auto events = TUTTI_TRY(held.list(
+      name(), {.first = prefix_of(key, period.first), .last = prefix_of(key, period.last)}, 1));
+    return events.empty() ? std::optional{mapping_.keys_reading(period).last} : unknown;
+  }
+  return unknown;
+}
+
 result<bool> join_input::may_be_ready(const held_events& held, const join_key& key) const {
   if (members_.is_trivial() || mapping_.allows_gaps() || mapping_.is_so_far())
     return true;

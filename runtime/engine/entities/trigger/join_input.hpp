@@ -88,6 +88,11 @@ public:
   /// The key of the same series that has the day. @pre `slides()`
   join_key key_on(join_key key, std::int64_t day) const;
 
+  /// If the last period of the key's window has no event yet, the last day whose key needs that
+  /// period too. No key of the series from `key` up to that day is ready.
+  result<std::optional<std::int64_t>> incomplete_until(const held_events& held,
+                                                       const join_key& key) const;
+
   /// False only if `events_of` is not ready. It is cheap, because it builds no members.
   result<bool> may_be_ready(const held_events& held, const join_key& key) const;
 

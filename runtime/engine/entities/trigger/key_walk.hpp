@@ -2,6 +2,7 @@
 
 #include "runtime/engine/entities/trigger/join_input.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 
@@ -34,6 +35,9 @@ public:
 
   /// Nothing at the end of a series, so that the caller can bound the work.
   result<std::optional<join_key>> next();
+
+  /// Leaves out the keys of the current series up to that day.
+  void skip_through(std::int64_t day) { next_day_ = std::max(next_day_, day + 1); }
 
   /// The arguments with which another walk resumes.
   const std::string& cursor() const { return cursor_; }

@@ -101,8 +101,7 @@ public:
       const auto lead = leads_[static_cast<std::size_t>(rest.walk_count)];
       key_walk walk{events_, inputs_[lead], scope, std::exchange(rest.cursor, {}), rest.next_day};
       while (!walk.is_done()) {
-        if (const auto key = TUTTI_TRY(walk.next()))
-          TUTTI_TRY(complete(*key, lead));
+        TUTTI_TRY(try_next_key(walk, lead));
         if (budget.spend(std::exchange(bytes_, 0)) || walk.is_done())
           continue;
         rest.cursor = walk.cursor();
@@ -117,6 +116,20 @@ public:
   join_page take() { return std::move(page_); }
 
 private:
+  // The newest day is also in the windows of the keys after its own, which all lack the next day.
+  // They are skipped together, or an event would cost the square of the window's length.
+  status try_next_key(key_walk& walk, std::size_t lead) {
+    const auto key = TUTTI_TRY(walk.next());
+    if (!key)
+      return unit{};
+    for (const auto& input : inputs_)
+      if (const auto day = TUTTI_TRY(input.incomplete_until(events_, *key))) {
+        walk.skip_through(*day);
+        return unit{};
+      }
+    return complete(*key, lead);
+  }
+
   // False if the event belongs to this sliding input, but is neither in the key's window nor closes
   // it. The key was then ready without the event.
   bool is_affected(const join_input& input, const input_events& found) const {
