@@ -6,6 +6,7 @@
 #include "runtime/views/lists/key_cursor.hpp"
 #include "runtime/views/lists/name_pages.hpp"
 #include "runtime/views/survey/reader.hpp"
+#include "runtime/views/survey/scheduled_starts.hpp"
 
 #include <map>
 
@@ -98,17 +99,13 @@ public:
   bool add_upcoming() {
     auto range = request_;
     range.first = 2000;
-    const auto page = read_.take(starts(read_.from, range));
-    if (!page)
+    const auto starts = read_.take(find_scheduled_starts(read_, range));
+    if (!starts)
       return false;
-    const auto& elements = page->at("elements").as_array();
-    for (const auto& element : elements) {
-      const auto& start = element.as_object();
-      if (auto* to = lane_of(text_in(start, "workflow_id")); to && !start.contains("paused"))
-        to->upcoming.push_back(start.at("time"));
-    }
-    return !page->at("incomplete").as_bool()
-           && number_in(page->as_object(), "count") == std::ssize(elements);
+    for (const auto& [time, start] : starts->earliest)
+      if (auto* to = lane_of(start.workflow_id); to && !start.workflow->paused)
+        to->upcoming.emplace_back(time);
+    return !starts->incomplete && starts->count == std::ssize(starts->earliest);
   }
 
   json::array projects() const {

@@ -6,7 +6,7 @@
 #include "runtime/engine/state/delayed_start.hpp"
 #include "runtime/engine/state/schedule.hpp"
 #include "runtime/model/json.hpp"
-#include "runtime/views/survey/reader.hpp"
+#include "runtime/views/survey/scheduled_starts.hpp"
 
 #include <charconv>
 #include <set>
@@ -31,17 +31,13 @@ constexpr std::size_t followed_of_facet_max = 1000;
 constexpr std::int64_t starts_counted_max = 5000;
 
 /// Counts the starts, and keeps the earliest `query::first` of them.
-struct start_list {
-  std::multimap<time_ms, upcoming_start> earliest;
-  std::int64_t count = 0;
-  bool incomplete = false;
-
-  void add(const cron::schedule& trigger, const upcoming_start& element, const query& asked) {
+struct start_list : scheduled_starts {
+  void add(const cron::schedule& trigger, const scheduled_start& element, const query& asked) {
     for (auto time = trigger.next(asked.now); time && *time <= asked.until;
          time = asked.next_only ? std::nullopt : trigger.next(*time)) {
       ++count;
       if (earliest.size() < asked.first || *time < earliest.rbegin()->first)
-        earliest.emplace(*time, element)->second.time = *time;
+        earliest.emplace(*time, element);
       else if (count > starts_counted_max) {
         incomplete = true;
         return;
@@ -52,28 +48,52 @@ struct start_list {
   }
 };
 
-void follow_triggers(start_list& list, reader& read, const std::string& id, const query& asked) {
+/// A schedule has a copy of its triggers, unless a release before protocol 3 has written it.
+std::vector<model::time_trigger> triggers_in_force(reader& read, const std::string& id,
+                                                   schedule_state& schedule) {
+  if (!schedule.definitions.empty())
+    return std::move(schedule.definitions);
   const auto state = read.workflow(id);
-  const auto schedule = read.take(read_schedule(read.from, id)).value_or(std::nullopt);
-  const auto definition = state && schedule ? read.definition(*state) : std::nullopt;
+  auto definition = state ? read.definition(*state) : std::nullopt;
   if (!definition || !definition->time_triggers)
+    return {};
+  return std::move(*definition->time_triggers);
+}
+
+/// Reads only two small rows of the workflow, because the timeline follows thousands, and few of
+/// them share a block of the store.
+void follow_triggers(start_list& list, reader& read, const std::string& id, const query& asked) {
+  const auto* workflow = read.entry(id);
+  auto schedule = workflow ? read.take(read_schedule(read.from, id)).value_or(std::nullopt)
+                           : std::nullopt;
+  if (!schedule)
     return;
-  upcoming_start element{.workflow_id = id,
-                         .renamed_to = definition->renamed_to,
-                         .paused = state->paused};
-  if (const auto& owner = state->snapshot.properties.owner)
-    element.owner = std::string{owner->name};
   std::set<std::string> seen;
-  for (const auto& x : *definition->time_triggers) {
-    auto shown = x;
-    if (x.calendar) // A list of starts has no other sign of the calendar.
-      shown.on_holiday = x.on_holiday.value_or("skip");
-    element.trigger = model::to_json(shown);
-    const auto trigger = cron::trigger_of(x);
+  for (auto& written : triggers_in_force(read, id, *schedule)) {
+    const auto trigger = cron::trigger_of(written);
     const auto made = cron::make_schedule(trigger, id, schedule->subscribed);
     if (made && seen.insert(cron::trigger_text(trigger)).second)
-      list.add(*made, element, asked);
+      list.add(*made,
+               {.workflow_id = id,
+                .workflow = workflow,
+                .trigger = std::make_shared<model::time_trigger>(std::move(written))},
+               asked);
   }
+}
+
+upcoming_start upcoming_start_of(time_ms time, const scheduled_start& start) {
+  const auto unless_empty = [](const std::string& text) {
+    return text.empty() ? std::nullopt : std::optional{text};
+  };
+  auto trigger = *start.trigger;
+  if (trigger.calendar) // A list of starts has no other sign of the calendar.
+    trigger.on_holiday = trigger.on_holiday.value_or("skip");
+  return {.time = time,
+          .workflow_id = start.workflow_id,
+          .renamed_to = unless_empty(start.workflow->renamed_to),
+          .owner = unless_empty(start.workflow->owner),
+          .paused = start.workflow->paused,
+          .trigger = model::to_json(trigger)};
 }
 
 /// Where the scan of the next starts begins. A cursor is `TIME:WORKFLOW`.
@@ -125,7 +145,7 @@ void add_next_starts(merged_scan& scan, reader& read, const query& request,
 }
 
 /// Expands the workflows in the order of their next starts, and sets the cursor if some remain.
-status follow_index(start_list& list, reader& read, const query& request, starts_response& out) {
+status follow_index(start_list& list, reader& read, const query& request) {
   const auto first_row = TUTTI_TRY(first_start_row(request));
   const auto has_facet = !request.filter.owner.empty() || !request.filter.tag.empty();
   const auto limit = std::max(has_facet ? followed_of_facet_max : followed_max, request.first);
@@ -153,8 +173,9 @@ status follow_index(start_list& list, reader& read, const query& request, starts
     }
   }
   if (seen.size() > limit || scan.more()) {
-    out.next_cursor = std::to_string(last_time) + ":" + last_id;
-    out.complete_before = last_time;
+    list.incomplete = true;
+    list.next_cursor = std::to_string(last_time) + ":" + last_id;
+    list.complete_before = last_time;
   }
   return unit{};
 }
@@ -191,17 +212,25 @@ void add_delayed_starts(starts_response& out, reader& read, const query& request
 
 } // namespace
 
+result<scheduled_starts> find_scheduled_starts(reader& read, const query& request) {
+  start_list list;
+  TUTTI_TRY(follow_index(list, read, request));
+  return scheduled_starts{std::move(list)};
+}
+
 json_result starts(const shard_reader& from, const query& asked) {
   reader read{from};
-  start_list list;
-  starts_response out{.now = asked.now, .until = asked.until};
-  TUTTI_TRY(follow_index(list, read, asked, out));
+  const auto list = TUTTI_TRY(find_scheduled_starts(read, asked));
+  starts_response out{.now = asked.now,
+                      .until = asked.until,
+                      .count = list.count,
+                      .incomplete = list.incomplete,
+                      .next_cursor = list.next_cursor,
+                      .complete_before = list.complete_before};
   if (asked.cursor.empty())
     add_delayed_starts(out, read, asked);
-  out.count = list.count;
-  out.incomplete = list.incomplete || !out.next_cursor.empty();
-  for (auto& start : list.earliest)
-    out.elements.push_back(std::move(start.second));
+  for (const auto& [time, start] : list.earliest)
+    out.elements.push_back(upcoming_start_of(time, start));
   return read.finish(response_json(out));
 }
 

@@ -94,6 +94,28 @@ TEST_CASE("with twenty times as many projects, a list reads at most twice as muc
   }
 }
 
+TEST_CASE(
+  "an upcoming start costs the timeline its index row, its schedule and its catalog entry") {
+  const auto timeline_reads = [](int project_count) {
+    list_world w;
+    add_projects(w, project_count);
+    std::size_t reads = 0;
+    for (shard_no shard = 0; shard < w.options().shards; ++shard)
+      w.rows_of_shard(shard).on_read = [&](auto kind, auto) { reads += kind == "get" ? 1U : 0U; };
+    survey::query request;
+    request.now = w.now;
+    request.until = w.now + 3'600'000;
+    const auto page = survey::run_timeline(w.reader(), request);
+    for (shard_no shard = 0; shard < w.options().shards; ++shard)
+      w.rows_of_shard(shard).on_read = nullptr;
+    REQUIRE(page);
+    CHECK(std::ssize(page->at("projects").as_array()) == project_count);
+    return reads;
+  };
+  // Each project has eight workflows, and only the index is scanned.
+  CHECK(timeline_reads(12) - timeline_reads(2) <= 2UL * 8 * 10);
+}
+
 TEST_CASE("a scheduled run of a project has no more index rows than before protocol 6") {
   const auto index_rows = [](std::uint64_t protocol) {
     list_world w;
