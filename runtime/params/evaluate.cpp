@@ -107,6 +107,17 @@ struct layers {
   }
 };
 
+/// The first layer of a run's params. Without overrides, it is the same for all runs.
+layers workflow_default_layers(const param_map* overrides) {
+  const auto merged = [](const param_map* changes) {
+    layers first;
+    first.add_defaults(workflow_default_params(), changes);
+    return first;
+  };
+  static const auto usual = merged(nullptr);
+  return is_empty(overrides) ? usual : merged(overrides);
+}
+
 /// Run parameters that the definition does not have come first, so that it can refer to them.
 param_map unknown_to(const param_map* definition, const param_map* added) {
   param_map out;
@@ -165,7 +176,7 @@ result<param_map> merge_workflow_params(const workflow_inputs& in) {
                         is_upstream(in.instance.initiator), in.previous != nullptr};
   if (in.previous) {
     if (!in.with_defaults && mentions(system_defaults(), {in.run_params, in.restart_params})) {
-      out.add_defaults(workflow_default_params(), in.overrides.workflow);
+      out = workflow_default_layers(in.overrides.workflow);
       const auto before = settled_defaults(in.instance);
       out.add(&before, {param_source::system, false, true});
     }
@@ -176,7 +187,7 @@ result<param_map> merge_workflow_params(const workflow_inputs& in) {
                                     {in.definition, in.run_params, in.restart_params});
     if (in.with_defaults || !is_empty(in.overrides.workflow) || mentioned
         || names_zone(in.instance))
-      out.add_defaults(workflow_default_params(), in.overrides.workflow);
+      out = workflow_default_layers(in.overrides.workflow);
     out.add(in.definition, {param_source::definition, false, false});
     // The operator's defaults are production's too.
     if (const auto* values = in.instance.environment; out.good && values && values->is_strict)

@@ -4,6 +4,8 @@
 #include "runtime/model/decimals.hpp"
 
 #include <algorithm>
+#include <array>
+#include <cstdint>
 #include <string_view>
 
 namespace tutti::params {
@@ -32,21 +34,28 @@ std::size_t size_of(const model::decimal& x) {
   return x.text.size();
 }
 
+/// The characters that each byte of UTF-8 adds to a JSON string.
+constexpr auto escaped_sizes = [] {
+  std::array<std::uint8_t, 256> sizes{};
+  for (std::size_t byte = 0; byte < sizes.size(); ++byte) {
+    if (std::string_view{"\"\\\n\r\t\b\f"}.find(static_cast<char>(byte)) != std::string_view::npos)
+      sizes[byte] = 2;
+    else if (byte < 0x20)
+      sizes[byte] = 6;
+    else if (byte >= 0xF0)
+      sizes[byte] = 2; // A surrogate pair.
+    else if ((byte & 0xC0) != 0x80)
+      sizes[byte] = 1; // The other bytes of a character count nothing.
+  }
+  return sizes;
+}();
+
 /// With the quotes.
 std::size_t size_of(std::string_view text) {
   std::size_t n = 2;
-  for (auto c : text) {
-    auto byte = static_cast<unsigned char>(c);
-    if (byte == '"' || byte == '\\' || byte == '\n' || byte == '\r' || byte == '\t' || byte == '\b'
-        || byte == '\f')
-      n += 2;
-    else if (byte < 0x20)
-      n += 6;
-    else if (byte >= 0xF0)
-      n += 2; // A surrogate pair.
-    else if ((byte & 0xC0) != 0x80)
-      n += 1; // The other bytes of a character count nothing.
-  }
+#pragma GCC unroll 4
+  for (const auto c : text)
+    n += escaped_sizes[static_cast<unsigned char>(c)];
   return n;
 }
 

@@ -18,7 +18,9 @@ namespace tutti::engine {
 
 namespace {
 
-constexpr std::int64_t backfill_starts_per_slice = 10;
+/// Each slice costs a commit and a packet to each shard. A much larger one would use up the time
+/// that a decision has for its expressions, and be repeated in the slow lane.
+constexpr std::int64_t backfill_starts_per_slice = 25;
 constexpr std::int64_t backfill_stops_per_slice = 100;
 /// Stopped runs are work for other shards, which must be able to keep up.
 constexpr time_ms backfill_stop_pause_ms = 20;
@@ -43,6 +45,16 @@ void update_backfill_index(backfill_index& index, const backfill_record& before,
     index.busy.push_back(now.id);
   if (now.stopping && now.queued > 0)
     index.busy.insert(index.busy.begin(), now.id);
+}
+
+/// About the size of the message that creates a run. Its spec was measured when the run was queued.
+std::size_t creation_bytes(const envelope& creation, run_table& runs) {
+  if (const auto* request = creation.what->get_if<create_run>(); request && !request->definition) {
+    const auto queued = runs.changed().find({request->spec.instance_id, request->spec.run_id});
+    if (queued != runs.changed().end() && queued->second.queued)
+      return static_cast<std::size_t>(queued->second.spec_bytes);
+  }
+  return encode_envelope(creation).size();
 }
 
 } // namespace
@@ -80,7 +92,7 @@ status backfill_driver::create_runs(backfill_record& backfill) {
     const auto sent = out_.sends.size();
     TUTTI_TRY(create_backfill_run(backfill, *common, time));
     // The slice is also limited by the size of the messages that create the runs.
-    const auto bytes = out_.sends.size() > sent ? encode_envelope(out_.sends[sent]).size() : 0;
+    const auto bytes = out_.sends.size() > sent ? creation_bytes(out_.sends[sent], runs_) : 0;
     if (!backfill.creates_runs() || !budget.spend(bytes))
       break;
   }
