@@ -136,7 +136,8 @@ def _library_state(value: Any) -> Any:
     """
     cls = type(value)
     if hasattr(cls, "iloc") and cls.__module__.startswith(("pandas", "geopandas")):
-        rows = value if value.size < _CELLS_MAX else value.iloc[:: value.size // _CELLS_MAX + 1]
+        # Even a slice of all rows is needed: its arrays have none of the caches that reading fills.
+        rows = value.iloc[:: value.size // _CELLS_MAX + 1]
         frame = rows if rows.ndim == 2 else rows.to_frame()
         columns = itertools.islice(column_arrays(frame), 2000)
         states = [(name, _column_state(cells)) for name, cells in columns]
