@@ -17,6 +17,8 @@ from tutti._data.copy.settings import Location, Settings
 def prepare(settings: Settings) -> None:
     # pyarrow imports NumPy, whose threads for linear algebra would start and spin.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+    # Arrow's allocator would make the kernel clear huge pages, of which a batch uses only a part.
+    os.environ.setdefault("MIMALLOC_ALLOW_THP", "0")
     # The objects of modules live until the exit, so the garbage collector need not visit them.
     gc.disable()
     try:
