@@ -29,6 +29,7 @@ _UNTYPED_KEY = b"tutti.untyped"
 _BATCH_ROWS_MAX = 4096
 _ROW_GROUP_BYTES = 16 << 20
 _SAMPLE_ROWS = 65_536
+_PROBE_ROWS = 1024
 # From these days on, Spark's legacy calendar and time zones agree with Parquet's. They count from 1970.
 _FIRST_GREGORIAN_DATE = -141_427  # 1582-10-15
 _FIRST_GREGORIAN_TIMESTAMP = -25_567  # 1900-01-01
@@ -247,7 +248,10 @@ def _dictionary_columns(first_group: Any) -> list[str] | bool:
 
 
 def _is_mostly_unique(column: Any) -> bool:
+    """Whether few of the first values occur again. That is much faster than counting all values."""
     try:
-        return len(column.unique()) > 0.9 * len(column)
+        first = column[:_PROBE_ROWS].unique()
+        repeat_count = int(pc.sum(pc.is_in(column, first)).as_py()) - len(first)
     except pa.ArrowNotImplementedError:  # Arrow cannot hash some types, such as UUID.
         return False
+    return repeat_count < _PROBE_ROWS // 5
