@@ -65,10 +65,10 @@ def test_a_definition_passes_literals_to_a_subworkflow(node):
 
 def test_the_cli_starts_restarts_backfills_and_shows(node):
     node.ok("POST", "/workflows", definition("cli"))
-    node.tutti("run", "cli", "-p", "password=$$ $owner")
+    assert "use --literal" in node.tutti("run", "cli", "-p", "password=$$ $owner").stderr
     assert received(node.get, "cli")["password"] == "$ ana"
     node.tutti("restart", "cli", 1, "--from-beginning", *OPTIONS)
-    node.tutti("run", "cli", *OPTIONS)
+    assert "use --literal" not in node.tutti("run", "cli", *OPTIONS).stderr
     node.tutti("backfill", "cli", "--from", "2026-01-05", "--to", "2026-01-05", "--daily", *OPTIONS)
     for instance, run in ((1, 2), (2, 1), (3, 1)):
         assert_same(received(node.get, "cli", instance, run))

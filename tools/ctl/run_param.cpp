@@ -278,13 +278,15 @@ std::vector<std::string> param_hints(const json_value& workflow, const json::obj
       out.push_back("-p " + name
                     + " does not move the other built-in dates; they follow RUN_TS (milliseconds "
                       "since 1970), which 'tutti run --date' and 'tutti backfill' set");
+    if (model::to_text(member(x.value(), "value")).find("$$") != std::string::npos)
+      out.push_back("-p " + name + " arrives with $ for each $$; to keep both, use --literal");
     if (workflow.is_null() || std::find(known.begin(), known.end(), name) != known.end())
       continue;
     if (const auto id = step_that_hides(workflow, name); !id.empty())
       out.push_back(
         ("-p sets params of the workflow; step '" + id + "' keeps its own value of ").append(name));
-    else if (auto warning
-             = params::unknown_param_warning(name, whole, config::did_you_mean(name, known));
+    else if (auto warning = params::unknown_param_warning(name, whole,
+                                                          config::did_you_mean(name, known));
              !warning.empty()) {
       out.push_back(std::move(warning));
       if (unknown)
