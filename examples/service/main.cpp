@@ -14,12 +14,13 @@
 namespace client = tutti::client;
 
 constexpr auto definition = R"(
+tutti: 2
 workflow:
   id: billing.invoice
   owner: billing
-  customer: nobody
+  params: {customer: nobody}
   jobs:
-    - job: {id: lookup, type: enrich}
+    - job: {id: lookup, type: worker, sub_type: enrich}
 )";
 
 client::worker::behavior_type enrich() {
@@ -68,7 +69,8 @@ int main(int argc, char** argv) {
   caf::actor_system system{config};
   const auto tutti = client::connect(system, {.nodes = {argv + 2, argv + argc},
                                               .credential_file = argv[1],
-                                              .token = token ? token : ""});
+                                              .token = token ? token : "",
+                                              .edition = 2});
   if (!tutti) {
     std::cerr << client::describe(tutti.error()) << '\n';
     return 1;
