@@ -100,7 +100,13 @@ status add_run(summary_response& out, const shard_reader& from, const summary_re
     add_followed_runs(out, from, run.run->spec);
   add_values(out, params_of_run(run), request);
   out.durations = TUTTI_TRY(timing_of_run(from, run, request.now));
-  if (out.cause || run.state.status == model::run_status::succeeded)
+  if (run.state.status == model::run_status::succeeded) {
+    // This is only advice, so the summary does without it if a shard of a loop is down.
+    if (const auto overhead = read_overhead(from, out, out.durations->worked_ms))
+      out.overhead = *overhead;
+    return unit{};
+  }
+  if (out.cause)
     return unit{};
   const auto attempts = TUTTI_TRY(latest_attempts(from, run));
   const auto reason = TUTTI_TRY(reasons::main_reason(from, run, attempts));
@@ -185,6 +191,7 @@ void summary_response::describe(response_fields<summary_response>& out) {
     .omit_empty();
   out.field("logical_time", &self::time);
   out.field("timing", &self::durations, "Of a run, or of the latest attempt of a step.");
+  out.field("overhead", &self::overhead, "Of a successful run for which `reuse` would pay.");
   out.field("failure", &self::cause, "Why it has failed.");
   out.field("message", &self::message, "The state of an unsuccessful run that has no `failure`.")
     .omit_empty();

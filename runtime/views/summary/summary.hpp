@@ -4,6 +4,7 @@
 #include "runtime/views/summary/inputs.hpp"
 #include "runtime/views/summary/logical_time.hpp"
 #include "runtime/views/summary/newer_subworkflow.hpp"
+#include "runtime/views/summary/overhead.hpp"
 #include "runtime/views/summary/timing.hpp"
 
 /// The summary of a run, or of one of its steps, iterations or calls, in the user's own terms: what
@@ -31,6 +32,7 @@ struct summary_response : tree::node {
   shown_values inputs{};
   shown_values outputs{};
   std::optional<timing> durations{}; ///< absent until it is created
+  std::optional<step_overhead> overhead{};
   std::optional<failure> cause{};
   std::vector<failure> failures{};
   bool has_more_failures = false;

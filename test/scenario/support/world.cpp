@@ -255,8 +255,10 @@ void world::end_job(const std::string& step, const run_at& of, job_update how) {
   settle();
 }
 
-void world::done(const std::string& step, const run_at& of, const std::string& outputs) {
+void world::done(const std::string& step, const run_at& of, const std::string& outputs,
+                 std::optional<model::process_usage> usage) {
   job_update how;
+  how.process = std::move(usage);
   how.phase = phase::ended;
   how.outputs_json = outputs;
   end_job(step, of, std::move(how));

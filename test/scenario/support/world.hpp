@@ -42,9 +42,9 @@ struct beyond_yaml {
   std::optional<std::int64_t> instance_step_concurrency = {};
   std::string time_triggers = {}; ///< a list as JSON
   bool is_active = true;
-  std::map<std::string, std::string> dependencies = {}; ///< signals that a step waits for, as JSON
-  std::map<std::string, std::string> outputs = {};      ///< signals that a step announces
-  std::string triggers = {};                            ///< signal triggers of the workflow
+  std::map<std::string, std::string> dependencies = {};  ///< signals that a step waits for, as JSON
+  std::map<std::string, std::string> outputs = {};       ///< signals that a step announces
+  std::string triggers = {};                             ///< signal triggers of the workflow
   std::map<std::string, model::trigger_rule> rules = {}; ///< of top-level steps
   bool is_strict = false;
 };
@@ -148,7 +148,8 @@ public:
   }
 
   /// The job of the latest attempt of a step begins, and ends.
-  void done(const std::string& step, const run_at& of = {}, const std::string& outputs = {});
+  void done(const std::string& step, const run_at& of = {}, const std::string& outputs = {},
+            std::optional<model::process_usage> usage = {});
   void user_error(const std::string& step, const run_at& of = {});
   void platform_error(const std::string& step, const run_at& of = {});
   /// Whether a step has a job that was ordered and not yet told to end.

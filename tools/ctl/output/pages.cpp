@@ -129,6 +129,7 @@ void say_times(fact_sheet& sheet, const json_value& times, const json_value& sum
   sheet.say("started", time_text(start));
   sheet.say("finished", time_text(end));
   sheet.say("duration", summary.is_null() ? span_text(start, end, now_ms) : timing_text(summary));
+  sheet.say("overhead", overhead_text(summary));
 }
 
 /// `view` is the step's entry in the aggregate, and `progress` that in the progress of the run.

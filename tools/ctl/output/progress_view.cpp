@@ -320,6 +320,8 @@ text_lines summary_lines(const run_progress& run, const look& how,
     say("params", inputs);
   if (const auto timing = timing_text(run.summary); !timing.empty())
     say("time", timing);
+  if (const auto overhead = overhead_text(run.summary); !overhead.empty())
+    lines.push_back("  " + pad("overhead", 11) + overhead);
   // Calls have a line of their own, which counts all of them.
   auto shown = run;
   std::erase_if(shown.steps, [](const step_progress& step) { return step.is_hidden; });

@@ -12,6 +12,10 @@ std::string cause_text(const json_value& owner) {
   return one_line(text_of(member(owner, "failure"), "text"));
 }
 
+std::string overhead_text(const json_value& owner) {
+  return one_line(text_of(member(owner, "overhead"), "text"));
+}
+
 std::string timing_text(const json_value& owner) {
   const auto& timing = member(owner, "timing");
   if (!timing.is_object())

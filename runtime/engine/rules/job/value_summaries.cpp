@@ -36,4 +36,13 @@ std::string take_value_summaries(job_update& update) {
   return summaries.size() <= value_summaries_max_bytes ? summaries : "";
 }
 
+std::optional<std::int64_t> reported_function_cpu_ms(const std::string& summaries) {
+  const auto report = model::parse_text(summaries);
+  boost::system::error_code missing;
+  const auto* time = report ? report->find_pointer("/function_cpu_ms", missing) : nullptr;
+  if (time == nullptr || !time->is_int64() || time->get_int64() < 0)
+    return std::nullopt;
+  return time->get_int64();
+}
+
 } // namespace tutti::engine

@@ -8,6 +8,8 @@
 /// A driver is a Python step that submits other steps, its calls, while it runs.
 namespace tutti::model::step_types::python {
 
+bool is_python_step(const step& definition);
+
 /// Only the definition decides: no param of a start or restart makes a step a driver.
 bool is_driver(const step& definition);
 

@@ -216,9 +216,13 @@ std::vector<param_spec> entries() {
 
 } // namespace
 
+bool is_python_step(const step& definition) {
+  return definition.type == python_type_id;
+}
+
 bool is_driver(const step& definition) {
-  const auto* dynamic = definition.type == python_type_id ? literal_setting(definition, "dynamic")
-                                                          : nullptr;
+  const auto* dynamic = is_python_step(definition) ? literal_setting(definition, "dynamic")
+                                                   : nullptr;
   return dynamic != nullptr && *dynamic == value{true};
 }
 

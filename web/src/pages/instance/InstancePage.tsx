@@ -155,6 +155,7 @@ export default function InstancePage(view: RunView) {
     >
       <RunHeader {...{ view, entry, grid, now }} summary={summary.data} estimatedEnd={end} />
       <RunWarnings {...view} />
+      {summary.data?.overhead && <p className="note">{summary.data.overhead.text}.</p>}
       {!ended && <RunApprovals workflow={place.workflow} run={run} selected={selected} />}
       {shownLines.map(({ step, failure, ...line }, i) => {
         const href = step && stepHref(view, tab, step);

@@ -85,6 +85,7 @@ class Template:
         self._directories: dict[str, int] = {}
         self._sigterm_handler: Any = signal.SIG_DFL
         _libc.prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+        sys._tutti_warm = True  # type: ignore[attr-defined]  # For tutti._runtime.summaries.
 
     @contextlib.contextmanager
     def importing(self) -> Iterator[None]:

@@ -200,8 +200,9 @@ def _call(
         arguments = futures.with_results((), arguments)[1]
     if summaries and function is not identity:
         summaries.note_arguments(arguments)
+    timing = summaries.timing_function() if summaries else contextlib.nullcontext()
     try:
-        result = _observe(function, arguments, plan)
+        result = _observe(function, arguments, plan, timing)
     except SystemExit as request:
         if request.code not in (None, 0) or os.getpid() != pid:
             raise
@@ -267,7 +268,12 @@ def _warn_about_inputs(watch: dict[str, Any], arguments: dict[str, Any]) -> None
             warn("cache_incomplete", watch["unkeyed_files"])
 
 
-def _observe(function: Callable[..., Any], arguments: dict[str, Any], plan: dict[str, Any]) -> Any:
+def _observe(
+    function: Callable[..., Any],
+    arguments: dict[str, Any],
+    plan: dict[str, Any],
+    timing: contextlib.AbstractContextManager[None],
+) -> Any:
     _warn_about_inputs(watch := plan.get("watch", {}), arguments)
     returns_closure = "call" in plan and "<locals>" in function.__qualname__
     if (
@@ -276,9 +282,11 @@ def _observe(function: Callable[..., Any], arguments: dict[str, Any], plan: dict
         or function is identity
         or not (observer := _try_check(Observer, function, arguments, watch, returns_closure))
     ):
-        return invoke(function, arguments, plan.get("bind", False))
+        with timing:
+            return invoke(function, arguments, plan.get("bind", False))
     try:
-        result = invoke(function, arguments, plan.get("bind", False))
+        with timing:
+            result = invoke(function, arguments, plan.get("bind", False))
     except (Exception, Ending):
         _try_check(observer.finish, has_result=True)
         raise

@@ -5,6 +5,9 @@ A data frame is stored as a blob, so the UI could show only a reference. `tutti.
 describes such a value, and this module adds the descriptions as an extra output. It shortens them
 until they fit, and replaces strings that contain a secret. A summary is optional, so a failure to
 write it never fails the step.
+
+The same output has the CPU time of the function. The server compares it with that of the whole
+process, and says when `reuse` would pay.
 """
 
 from __future__ import annotations
@@ -13,6 +16,9 @@ import contextlib
 import json
 import os
 import re
+import sys
+import time
+from collections.abc import Iterator
 from typing import Any
 
 from tutti._runtime.plan import is_input
@@ -47,6 +53,12 @@ def _summarize(value: Any) -> dict[str, Any]:
     return summarize(value)
 
 
+def _cpu_seconds() -> float:
+    """Of this process, and of the subprocesses that it has waited for."""
+    times = os.times()
+    return time.process_time() + times.children_user + times.children_system
+
+
 class Summaries:
     def __init__(self, plan: dict[str, Any], inputs: dict[str, Any], secrets: Secrets) -> None:
         self._plans = plan.get("args", {})
@@ -59,6 +71,21 @@ class Summaries:
         # Whether a value is large enough to need a report. Otherwise only a failed step reports.
         self._is_needed = False
         self._pid = os.getpid()
+        # Only a warm step of a Python workflow could use `reuse` instead.
+        self._could_reuse = (
+            hasattr(sys, "_tutti_warm")
+            and not hasattr(sys, "_tutti_session")
+            and bool(plan)
+            and "driver" not in plan
+        )
+        self._function_cpu_ms: int | None = None
+
+    @contextlib.contextmanager
+    def timing_function(self) -> Iterator[None]:
+        start = _cpu_seconds()
+        yield
+        if self._could_reuse:
+            self._function_cpu_ms = round((_cpu_seconds() - start) * 1000)
 
     def note_arguments(self, arguments: dict[str, Any]) -> None:
         """Call this before the function can change them."""
@@ -81,11 +108,12 @@ class Summaries:
 
     def report(self, has_failed: bool) -> None:
         """Adds the summaries to the output file, unless the step has written that in a form of its own."""
-        if (
-            not (self._is_needed or (has_failed and (self._scalars or self._arguments)))
-            or os.getpid() != self._pid
-        ):
+        has_values = self._is_needed or (has_failed and bool(self._scalars or self._arguments))
+        has_time = self._function_cpu_ms is not None and not has_failed
+        if not (has_values or has_time) or os.getpid() != self._pid:
             return
+        if not has_values:
+            self._scalars, self._arguments, self._result = {}, {}, None
         with contextlib.suppress(Exception):
             path, output = os.environ["TUTTI_OUTPUT"], b""
             with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
@@ -109,13 +137,15 @@ class Summaries:
             name: _summarize(value) for name, value in self._scalars.items()
         }
         for count, chars in _SIZES:
-            report = {
+            report: dict[str, Any] = {
                 "arguments": {
                     name: self._shortened(summary, count, chars)
                     for name, summary in arguments.items()
                 },
                 "result": self._shortened(self._result, count, chars),
             }
+            if self._function_cpu_ms is not None:
+                report["function_cpu_ms"] = self._function_cpu_ms
             data = json.dumps(report, ensure_ascii=False, separators=(",", ":")).encode(
                 errors="replace"
             )
