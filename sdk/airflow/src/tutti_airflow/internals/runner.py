@@ -26,7 +26,6 @@ import types
 from collections.abc import Callable
 from typing import Any
 
-from airflow.models.taskinstance import TaskInstance
 from airflow.sdk.api.datamodels._generated import TaskInstanceState
 from airflow.sdk.configuration import conf
 from airflow.sdk.exceptions import AirflowException, AirflowTaskTerminated
@@ -240,7 +239,7 @@ def _failure(
             log=log,
         )
         outcome["retry_after"] = min(
-            math.ceil(TaskInstance.next_retry_datetime(row).timestamp()), _RETRY_SECONDS_MAX
+            math.ceil(versions.time_of_retry(row).timestamp()), _RETRY_SECONDS_MAX
         )
     attempt.report(outcome)
     # The launcher would take `sys.exit(0)` for a success.

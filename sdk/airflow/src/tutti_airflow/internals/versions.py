@@ -9,6 +9,7 @@ from typing import Any
 
 import airflow
 from airflow.dag_processing.bundles.local import LocalDagBundle
+from airflow.models.taskinstance import TaskInstance
 from airflow.sdk.execution_time import comms, task_runner
 from airflow.utils import file as file_utilities
 
@@ -72,6 +73,15 @@ def fail_task(ti: Any, log: Any) -> Any:
 
 def retry_delay_of(retry: Any) -> Any:
     return retry.retry_delay_seconds if VERSION >= (3, 3) else None
+
+
+def time_of_retry(row: Any) -> Any:
+    """`row` stands for the task instance of a try that has just failed."""
+    if VERSION >= (3, 4):
+        return TaskInstance._compute_retry_deadline(
+            row, failed_try_number=row.try_number, failed_end_date=row.end_date
+        )
+    return TaskInstance.next_retry_datetime(row)
 
 
 def run_after_of(trigger_request: Any) -> Any:
