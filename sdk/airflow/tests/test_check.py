@@ -30,7 +30,8 @@ REJECTED = [
     ("schedule_interval=None", "f(1)", "set airflow2 = true"),
     ("", "import airflow.utils.dates; airflow.utils.dates.days_ago(1)", "set airflow2 = true"),
     ("", "from airflow.utils.dates import days_ago", "set airflow2 = true"),
-    ("", "import airflow.providers.absent", "install its provider"),
+    ("", "import airflow.providers.absent", "apache-airflow-providers-absent"),
+    ("", "import airflow.providers.http.operators.dropped", "set airflow2 = true"),
     (
         "",
         "import sys; sys.path.append('/opt/airflow/scripts'); import extract",

@@ -20,6 +20,7 @@ from airflow_harness import (
 )
 from harness import BIN, eventually
 from tutti_airflow import environment
+from tutti_airflow.push import packages
 
 TASKS = "\n    [BashOperator(task_id=name, bash_command='') for name in {names}]\n"
 NEEDS = """
@@ -63,6 +64,26 @@ with DAG("b_expand"):
     task(work).partial(execution_date=1).expand(path=[arguments["path"]])
 with DAG("c_expand_kwargs"):
     task(work).expand_kwargs([arguments])
+"""
+CONSTANTS = """
+from airflow.providers.http.hooks.http import HttpHook
+
+CONNECTION, SHADOWED = "of_module", "hidden"
+
+class Settings:
+    variable = "of_class"
+
+def make(name):
+    def work(SHADOWED):
+        local = "of_function"
+        changing = "first"
+        changing += "_changed"
+        HttpHook(http_conn_id=CONNECTION), Variable.get(Settings.variable), os.environ[name]
+        return [BaseHook.get_connection(local), HttpHook(SHADOWED), HttpHook(changing)]
+    return task(work)
+
+with DAG("constants"):
+    make("OF_CLOSURE")("argument")
 """
 CALLERS = """
 from airflow.providers.standard.operators.trigger_dagrun import TriggerDagRunOperator
@@ -241,6 +262,18 @@ def test_a_library_that_only_the_lock_lacks_is_a_warning(node, tmp_path):
     make_folder(tmp_path / "root", absent="import absent_module  # An Airflow DAG.")
     errors = tutti(node, "push", folder, code=4, **variables).stderr
     assert "error: " in errors.partition("extra.py")[2], "the errors are those of the lock"
+
+
+def test_the_check_reads_names_that_stand_for_a_string(node, tmp_path):
+    report = tutti(node, "airflow", "check", make_folder(tmp_path, constants=CONSTANTS)).stdout
+    [warnings] = [one["warnings"] for one in json.loads(report)["dags"]]
+    named = [re.search(r'(?:connection|[vV]ariable) "?(\w+)', one)[1] for one in warnings]
+    assert sorted(named) == ["OF_CLOSURE", "of_class", "of_function", "of_module"]
+
+
+def test_the_check_prefers_the_python_that_a_node_would_choose():
+    own = f">=3.99,==3.{sys.version_info.minor}.*"
+    assert packages._python_requests(">=3.99") == [own, ">=3.99,==3.99.*", ">=3.99"]
 
 
 def test_a_push_lists_the_removed_dags_of_its_folder(node, tmp_path):

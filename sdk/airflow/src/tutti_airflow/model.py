@@ -116,6 +116,9 @@ class ImportFailure:
     """What the exception of a DAG file shows."""
 
     missing_module: str = ""
+    lacks_provider: bool = (
+        False  # Otherwise the missing module may be one that a provider has dropped.
+    )
     may_be_airflow_2: bool = False
     import_path: list[str] = field(default_factory=list)  # `sys.path` after the exception.
 

@@ -2,7 +2,8 @@
 
 It starts at the objects that the file has created, so it sees only code that a task can reach: its
 callable, its callbacks, an operator class of the repository, and the repository's functions that
-those name. A name that the code computes is not visible; `context_keys` observes those in the run.
+those name. It reads string literals, and names that stand for one. A name that the code computes is
+not visible; `context_keys` observes those in the run.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from airflow.sdk import BaseHook
 from jinja2 import meta, nodes
 
 from tutti_airflow.environment import HOMES_OF_IMAGES
+from tutti_airflow.internals.constants import constants_of, with_literals
 from tutti_airflow.internals.context_keys import DATE_KEYS, REMOVED_ATTRIBUTES, REMOVED_KEYS
 from tutti_airflow.model import Use
 
@@ -167,7 +169,8 @@ def _in_functions(roots: Any, keys: dict[str, str], is_own: Callable[[str], bool
         file, start = function.__code__.co_filename, function.__code__.co_firstlineno
         yield from (Use(*one, f"{file}:{start}") for value in named for one in _in_object(value))
         if definition := _definitions(file).get(start):
-            for line, kind, name in _in_definition(definition, function in entries):
+            constants = tuple(constants_of(function, definition).items())
+            for line, kind, name in _in_definition(definition, function in entries, constants):
                 if kind != "key" or name in keys:
                     yield Use(keys[name] if kind == "key" else kind, name, f"{file}:{line}")
 
@@ -221,8 +224,11 @@ def _definitions(file: str) -> dict[int, _Function]:
 
 
 @functools.cache
-def _in_definition(function: _Function, is_entry: bool) -> list[tuple[int, str, str]]:
+def _in_definition(
+    function: _Function, is_entry: bool, constants: tuple[tuple[str, str], ...]
+) -> list[tuple[int, str, str]]:
     """Returns the line, kind and name of each use. The kind "key" is any entry of the context."""
+    function = with_literals(function, dict(constants))
     parameters = [one.arg for one in (*function.args.args, *function.args.kwonlyargs)]
     contexts = {"context", "ctx", "kwargs", "get_current_context()"}
     if is_entry and function.args.kwarg:

@@ -286,8 +286,11 @@ class Compilation:
                 return [
                     f"the push parses on this machine, where the repository is not in {home}. {self._remedy_for_literal(home)}"
                 ]
-        if failure.missing_module.startswith("airflow.providers."):
-            return [f"install its provider. If that is installed, {_UPDATE_FILES}"]
+        if failure.lacks_provider:
+            package = "-".join(failure.missing_module.split(".")[2:]).replace("_", "-")
+            return [
+                f"install its provider, whose name starts with apache-airflow-providers-{package}"
+            ]
         if failure.may_be_airflow_2:
             setting = (
                 ""

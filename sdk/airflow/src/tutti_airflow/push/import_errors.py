@@ -25,11 +25,24 @@ _WRONG_ARGUMENTS = (
 def failure_of(error: BaseException) -> ImportFailure:
     """Airflow and libraries wrap exceptions, so a cause counts too."""
     errors = [one for one in (error, error.__cause__ or error.__context__) if one]
-    missing = (one.name for one in errors if isinstance(one, ModuleNotFoundError))
+    names = (one.name for one in errors if isinstance(one, ModuleNotFoundError))
+    missing = next(names, None) or ""
     return ImportFailure(
-        missing_module=next(missing, None) or "",
+        missing_module=missing,
+        lacks_provider=missing.startswith("airflow.providers.") and not _has_provider(missing),
         may_be_airflow_2=any(map(_may_be_airflow_2, errors)),
         import_path=list(map(str, sys.path)),
+    )
+
+
+def _has_provider(module: str) -> bool:
+    """Whether a package above the module is an installed provider. The failed import has loaded it."""
+    parts = module.split(".")
+    packages = (sys.modules.get(".".join(parts[:count])) for count in range(3, len(parts)))
+    return any(
+        Path(directory, "get_provider_info.py").exists()
+        for package in packages
+        for directory in getattr(package, "__path__", ())
     )
 
 

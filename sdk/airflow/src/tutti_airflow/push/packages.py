@@ -178,6 +178,16 @@ def _locked_python(folder: Folder, lock: Lock) -> str | None:
     return None
 
 
+def _python_requests(required: str) -> list[str]:
+    """The versions of Python to try, in a node's order: its own, and then the oldest that the lock
+    allows. The locked packages may have no wheels for a newer one.
+    """
+    if not required:
+        return [sys.executable]
+    minors = [f"3.{sys.version_info.minor}", *re.findall(r"[>~]= *(3\.\d+)", required)]
+    return [*(f"{required},=={minor}.*" for minor in minors), required]
+
+
 def _install(root: Path, lock: str, required_python: str) -> str:
     """Updates the Python environment that the user's cache has for this repository."""
     cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
@@ -185,14 +195,14 @@ def _install(root: Path, lock: str, required_python: str) -> str:
     python = cache / "tutti/airflow" / key / "bin/python"
     if not python.exists():
         print(f"Installing the locked packages into {python.parents[1]}", file=sys.stderr)
-        _uv(
-            "venv",
-            "--no-project",
-            "--allow-existing",
-            "--python",
-            required_python or sys.executable,
-            python.parents[1],
-        )
+        *preferred, last = _python_requests(required_python)
+        create = ("venv", "--no-project", "--allow-existing", "--python")
+        for request in preferred:
+            with contextlib.suppress(TuttiError):
+                _uv(*create, request, python.parents[1])
+                break
+        else:
+            _uv(*create, last, python.parents[1])
     with tempfile.TemporaryDirectory() as directory:
         # The paths of local packages are relative to the lock.
         (file := Path(directory, LOCK_NAME)).write_text(
