@@ -53,7 +53,8 @@ BENCHMARKS = {
     "long-loops": script("long_loops.py", 300),
     "plan": script("plan.py", 120),
     "python-mixed": script(
-        "python.py --workloads mixed --mixed 24 --systems tutti,tutti-files,prefect,airflow", 250
+        "python.py --workloads mixed --mixed 24 --systems tutti,tutti-files,prefect,tutti-dags,airflow,airflow-preloaded",
+        300,
     ),
     "python": script("python.py --workloads chain,fan_out --systems tutti,tutti-reuse,prefect", 90),
     "python-prefect-default": script(
