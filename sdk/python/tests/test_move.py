@@ -275,6 +275,23 @@ def main():
     assert not messages(run)
 
 
+@pytest.mark.parametrize(("config", "warns"), [({}, False), ({"disable": False}, True)])
+def test_importing_a_flavor_of_mlflow_is_no_autologging(node, project, config, warns):
+    source = f"""
+import sys, wave as mlflow
+mlflow.AUTOLOGGING_INTEGRATIONS = dict()
+sys.modules["mlflow.utils.autologging_utils"] = mlflow
+@tutti.step
+def train():
+    sys.modules["mlflow.utils.autologging_utils"].AUTOLOGGING_INTEGRATIONS["sklearn"] = {config}
+def main():
+    train()
+    train()
+"""
+    (run := node.start(project(source, dynamic=True))).result(PATIENCE)
+    assert ("autologging" in messages(run)) == warns
+
+
 @pytest.mark.usefixtures("project")
 def test_a_file_outside_the_project_is_explained(node, monkeypatch):
     Path("data.csv").write_text("rows")

@@ -92,7 +92,8 @@ _SETTINGS: tuple[tuple[str, str | Setting, Callable[[Any], object]], ...] = (
     (
         "mlflow.utils.autologging_utils",
         Setting("the autologging of MLflow", "mlflow", ("autolog",)),
-        lambda module: [*module.AUTOLOGGING_INTEGRATIONS],
+        # Importing a flavor adds an empty entry.
+        lambda module: [name for name, config in module.AUTOLOGGING_INTEGRATIONS.items() if config],
     ),
     (
         "numpy",
