@@ -28,7 +28,7 @@ def test_the_interpreter_of_the_nodes_may_have_a_module(node, tmp_path):
     )
     path = ":".join([str(tmp_path / "lib"), *sys.path])
     done = tutti(node, "airflow", "check", folder, PYTHONPATH=path)
-    assert "No module named 'outside'" in done.stderr
+    assert "No module named 'outside'" in done.stdout
 
 
 def test_the_home_on_the_nodes_may_have_a_file(node, tmp_path):
