@@ -102,15 +102,16 @@ result<std::optional<step_overhead>> read_overhead(const shard_reader& from, con
 }
 
 std::string step_overhead::text() const {
-  return fmt::format("{}% of the steps' CPU time was spent outside their functions. With "
-                     "reuse=True, the steps of a run share interpreters, and avoid most of that",
+  // A narrow terminal cuts the end.
+  return fmt::format("reuse=True would pay: {}% of the steps' CPU time went to starting and ending "
+                     "processes. With it, steps share global variables and random generators",
                      percent);
 }
 
 void step_overhead::describe(response_fields<step_overhead>& out) {
   using self = step_overhead;
-  out.schema("StepOverhead", "The CPU time of Python steps outside their functions. For a large "
-                             "loop, it is estimated from some iterations.");
+  out.schema("StepOverhead", "The CPU time for starting and ending the processes of Python steps. "
+                             "For a large loop, it is estimated from some iterations.");
   out.field(
     "text", [](const self& of) { return of.text(); }, "For display, with the remedy.");
   out.field("percent", &self::percent, "Of the CPU time of all steps.");

@@ -8,6 +8,7 @@ from harness import BIN, PATIENCE
 
 # Top-level code runs in each new process, so it is overhead. All times are CPU times.
 FLOW = """
+import subprocess
 import time
 import tutti
 
@@ -18,9 +19,14 @@ def compute(seconds):
 
 compute(0.09)
 
+class SlowToStore:
+    def __reduce__(self):
+        compute(0.2)
+        return int, ()
+
 @tutti.step(reuse=REUSE)
-def trial(n: int) -> None:
-    compute(0.03)
+def trial(n: int):
+    BODY
 
 @tutti.workflow(edition=2)
 def search() -> None:
@@ -29,20 +35,29 @@ def search() -> None:
 """
 
 
-@pytest.mark.parametrize("reuse", [False, True])
-def test_a_run_that_was_mostly_overhead_says_so(node, tmp_path, reuse):
+@pytest.mark.parametrize(
+    ("reuse", "body", "pays"),
+    [
+        (False, "compute(0.03)", True),
+        (True, "compute(0.03)", False),
+        (False, "return SlowToStore()", False),
+        (False, "subprocess.Popen(['true'])", False),  # Its work is not measured.
+    ],
+)
+def test_a_run_that_was_mostly_overhead_says_so(node, tmp_path, reuse, body, pays):
     def tutti(*words):
         variables = os.environ | {"TUTTI_SERVER": node.url}
         command = [BIN / "tutti", *map(str, words), "-o", "text"]
         return subprocess.check_output(command, env=variables, text=True, timeout=PATIENCE)
 
-    (file := tmp_path / "search.py").write_text(FLOW.replace("REUSE", str(reuse)))
+    file = tmp_path / "search.py"
+    file.write_text(FLOW.replace("REUSE", str(reuse)).replace("BODY", body))
     tutti("push", file)
-    assert ("reuse=True" in tutti("run", "search")) != reuse
-    assert ("reuse=True" in tutti("get", "search", "latest")) != reuse
+    assert ("reuse=True" in tutti("run", "search")) == pays
+    assert ("reuse=True" in tutti("get", "search", "latest")) == pays
     run = f"/workflows/search/instances/{node.get('/runs')['elements'][0]['workflow_instance_id']}"
     overhead = node.get(f"{run}/runs/1/tree/summary").get("overhead")
-    if reuse:
+    if not pays:
         assert overhead is None
     else:
         assert overhead["cpu_ms"] >= 24 * 90

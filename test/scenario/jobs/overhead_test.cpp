@@ -53,7 +53,7 @@ TEST_CASE("the overhead of a run is that of all its steps, although only some ar
   const auto alone = overhead_of({}).value();
   CHECK(alone.cpu_ms == 100 * 40);
   CHECK(alone.percent == 80);
-  CHECK(alone.text().starts_with("80% "));
+  CHECK(alone.text().starts_with("reuse=True would pay: 80% "));
   CHECK(overhead_of({.last_step_ms = 1250}).value().percent == 64);
 }
 

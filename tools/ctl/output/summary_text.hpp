@@ -17,7 +17,7 @@ std::string cause_text(const json_value& owner);
 /// `worked 3.0s, waited 12.1s (process 12.0s, queue 100ms)`
 std::string timing_text(const json_value& owner);
 
-/// `62% of the steps' CPU time was spent outside their functions. ...`
+/// `reuse=True would pay: 62% of the steps' CPU time ...`
 std::string overhead_text(const json_value& owner);
 
 /// ` --version latest` or ` --version active`, for a suggested restart, if the workflow has a newer

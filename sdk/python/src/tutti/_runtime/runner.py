@@ -200,9 +200,8 @@ def _call(
         arguments = futures.with_results((), arguments)[1]
     if summaries and function is not identity:
         summaries.note_arguments(arguments)
-    timing = summaries.timing_function() if summaries else contextlib.nullcontext()
     try:
-        result = _observe(function, arguments, plan, timing)
+        result = _observe(function, arguments, plan)
     except SystemExit as request:
         if request.code not in (None, 0) or os.getpid() != pid:
             raise
@@ -268,12 +267,7 @@ def _warn_about_inputs(watch: dict[str, Any], arguments: dict[str, Any]) -> None
             warn("cache_incomplete", watch["unkeyed_files"])
 
 
-def _observe(
-    function: Callable[..., Any],
-    arguments: dict[str, Any],
-    plan: dict[str, Any],
-    timing: contextlib.AbstractContextManager[None],
-) -> Any:
+def _observe(function: Callable[..., Any], arguments: dict[str, Any], plan: dict[str, Any]) -> Any:
     _warn_about_inputs(watch := plan.get("watch", {}), arguments)
     returns_closure = "call" in plan and "<locals>" in function.__qualname__
     if (
@@ -282,11 +276,9 @@ def _observe(
         or function is identity
         or not (observer := _try_check(Observer, function, arguments, watch, returns_closure))
     ):
-        with timing:
-            return invoke(function, arguments, plan.get("bind", False))
+        return invoke(function, arguments, plan.get("bind", False))
     try:
-        with timing:
-            result = invoke(function, arguments, plan.get("bind", False))
+        result = invoke(function, arguments, plan.get("bind", False))
     except (Exception, Ending):
         _try_check(observer.finish, has_result=True)
         raise
@@ -587,15 +579,10 @@ def _run_step(params: dict[str, Any]) -> None:
                         stack.enter_context(recording(inputs.get(FILES_INPUT)))
                     with checked_imports(), _checked_variables(plan):
                         function = _enter_function(stack, params, plan, codec, changes)
-                    outputs = _run_function(
-                        function,
-                        plan,
-                        inputs,
-                        server,
-                        codec,
-                        summaries,
-                        params,
-                    )
+                    with summaries.timing_function():
+                        outputs = _run_function(
+                            function, plan, inputs, server, codec, summaries, params
+                        )
                     _check_cached_imports(params)
             except BaseException as error:
                 if (

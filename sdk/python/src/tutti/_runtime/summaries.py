@@ -6,8 +6,8 @@ describes such a value, and this module adds the descriptions as an extra output
 until they fit, and replaces strings that contain a secret. A summary is optional, so a failure to
 write it never fails the step.
 
-The same output has the CPU time of the function. The server compares it with that of the whole
-process, and says when `reuse` would pay.
+The same output has the CPU time of the function, with reading its arguments and writing its result.
+The server compares it with that of the whole process, and says when `reuse` would pay.
 """
 
 from __future__ import annotations
@@ -59,6 +59,15 @@ def _cpu_seconds() -> float:
     return time.process_time() + times.children_user + times.children_system
 
 
+def _has_subprocesses() -> bool:
+    """Whether some have not been waited for, such as joblib's workers. Their CPU time is unknown."""
+    try:
+        os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+    except ChildProcessError:
+        return False
+    return True
+
+
 class Summaries:
     def __init__(self, plan: dict[str, Any], inputs: dict[str, Any], secrets: Secrets) -> None:
         self._plans = plan.get("args", {})
@@ -84,7 +93,7 @@ class Summaries:
     def timing_function(self) -> Iterator[None]:
         start = _cpu_seconds()
         yield
-        if self._could_reuse:
+        if self._could_reuse and not _has_subprocesses():
             self._function_cpu_ms = round((_cpu_seconds() - start) * 1000)
 
     def note_arguments(self, arguments: dict[str, Any]) -> None:

@@ -151,7 +151,7 @@ class Summary(_RequiredSummary, total=False):
         step_id, attempt: Of a step or a call.
         logical_time: The time that the run is for, with `text`, `date`, and `time_of_day` if its schedule fires more than daily.
         timing: `worked_ms`, `waited_ms`, and the parts of the latter in `waits`.
-        overhead: Of a run for which `reuse` would pay: the `percent` and `cpu_ms` that steps spent outside their functions, and a `text`.
+        overhead: Of a run for which `reuse` would pay: the `percent` and `cpu_ms` for starting and ending processes, and a `text`.
         outputs: Those of a step, like `inputs`.
         failure: Why it has failed: a line in `text`, and the `label`, `error`, `path` and `traceback` of the step in which that began.
         failures, has_more_failures: Up to 20 failed steps and calls, also if they were caught or ignored, and whether there are more.
