@@ -278,7 +278,9 @@ std::vector<std::string> param_hints(const json_value& workflow, const json::obj
       out.push_back("-p " + name
                     + " does not move the other built-in dates; they follow RUN_TS (milliseconds "
                       "since 1970), which 'tutti run --date' and 'tutti backfill' set");
-    if (model::to_text(member(x.value(), "value")).find("$$") != std::string::npos)
+    // The value of a MAP has definitions, which may be literals.
+    if (text_of(x.value(), "type") != "MAP"
+        && model::to_text(member(x.value(), "value")).find("$$") != std::string::npos)
       out.push_back("-p " + name + " arrives with $ for each $$; to keep both, use --literal");
     if (workflow.is_null() || std::find(known.begin(), known.end(), name) != known.end())
       continue;
