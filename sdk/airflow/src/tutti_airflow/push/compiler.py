@@ -287,9 +287,9 @@ class Compilation:
                     f"the push parses on this machine, where the repository is not in {home}. {self._remedy_for_literal(home)}"
                 ]
         if failure.lacks_provider:
-            package = "-".join(failure.missing_module.split(".")[2:]).replace("_", "-")
+            provider = "-".join(failure.missing_module.split(".")[2:]).replace("_", "-")
             return [
-                f"install its provider, whose name starts with apache-airflow-providers-{package}"
+                f"install its provider, whose name starts with apache-airflow-providers-{provider}"
             ]
         if failure.may_be_airflow_2:
             setting = (
