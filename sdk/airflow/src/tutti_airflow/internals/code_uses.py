@@ -9,7 +9,6 @@ not visible; `context_keys` observes those in the run.
 from __future__ import annotations
 
 import ast
-import contextlib
 import functools
 import inspect
 import re
@@ -23,7 +22,7 @@ from airflow.sdk import BaseHook
 from jinja2 import meta, nodes
 
 from tutti_airflow.environment import HOMES_OF_IMAGES
-from tutti_airflow.internals.constants import constants_of, with_literals
+from tutti_airflow.internals.constants import closure_of, constants_of, with_literals
 from tutti_airflow.internals.context_keys import DATE_KEYS, REMOVED_ATTRIBUTES, REMOVED_KEYS
 from tutti_airflow.model import Use
 
@@ -204,9 +203,7 @@ def _named_objects(function: Any, is_own: Callable[[str], bool]) -> Iterator[Any
         if type(value) is types.ModuleType and is_own(vars(value).get("__file__") or ""):
             yield from (vars(value)[name] for name in names if name in vars(value))
         yield value
-    for cell in function.__closure__ or ():
-        with contextlib.suppress(ValueError):  # The variable has no value yet.
-            yield cell.cell_contents
+    yield from closure_of(function).values()
 
 
 @functools.cache

@@ -24,7 +24,7 @@ def constants_of(function: Any, definition: ast.AST) -> dict[str, str]:
         if isinstance(node, ast.arg)
         or (isinstance(node, ast.Name) and not isinstance(node.ctx, ast.Load))
     )
-    outer = function.__globals__ | _closure_of(function)
+    outer = function.__globals__ | closure_of(function)
     found = {
         ast.unparse(node): value
         for node in nodes
@@ -47,8 +47,8 @@ def with_literals(definition: _Node, constants: dict[str, str]) -> _Node:
             return ast.copy_location(ast.Constant(text), node)
         return node
 
-    definition = copy.deepcopy(definition) if constants else definition
-    for node in ast.walk(definition) if constants else ():
+    definition = copy.deepcopy(definition)
+    for node in ast.walk(definition):
         if isinstance(node, ast.Call):
             node.args = list(map(literal, node.args))
         elif isinstance(node, ast.keyword):
@@ -58,7 +58,8 @@ def with_literals(definition: _Node, constants: dict[str, str]) -> _Node:
     return definition
 
 
-def _closure_of(function: Any) -> dict[str, Any]:
+def closure_of(function: Any) -> dict[str, Any]:
+    """Returns the variables that the function takes from the functions around it."""
     values = {}
     for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
         with contextlib.suppress(ValueError):  # The variable has no value yet.
