@@ -243,6 +243,42 @@ def test_a_library_is_imported_again_when_a_file_that_it_has_read_changes(
     assert Run(server, job).wait().shown()["value"] == "new"
 
 
+LOOKUPS = ["os.path.exists(PATH)", "pathlib.Path(PATH).is_file()", "can_open(PATH)"]
+
+
+def library_that_looks_for(code, path, lookup):
+    name = f"searching{next(NUMBERS)}"
+    (code / f"{name}.py").write_text(
+        "import os, pathlib\n"
+        "def can_open(path):\n try: return bool(open(path))\n except OSError: return False\n"
+        f"PATH = '{path}'\nVALUE = {lookup}\n"
+    )
+    return name
+
+
+@pytest.mark.parametrize("lookup", LOOKUPS)
+def test_a_library_is_imported_again_when_a_file_that_it_has_looked_for_appears(
+    node, call, code, tmp_path, lookup
+):
+    name = library_that_looks_for(code, tmp_path / "settings", lookup)
+    job = call("evaluate", {"expression": f"__import__('{name}').VALUE"}, {"preload": [name]})
+    assert Run(node, job, job).wait().shown(1)["is_warm"]
+    (tmp_path / "settings").touch()
+    assert Run(node, job).wait().shown()["value"] is True
+
+
+@pytest.mark.parametrize("lookup", LOOKUPS)
+@MODES
+def test_a_library_finds_its_settings_in_the_copy_of_the_project(server, call, code, lookup):
+    name = library_that_looks_for(code, "settings", lookup)
+    args = {"expression": f"__import__('{name}').VALUE"}
+    for file in ["other", "settings", "other"]:
+        files = bundle(server, {file: ""})
+        job = call("evaluate", args, {"preload": [name], "copy_bundle": True}, bundle=files)
+        shown = Run(server, job).wait().shown()
+        assert (shown["value"], shown["is_warm"]) == (file == "settings", file != "settings")
+
+
 def test_a_class_can_keep_the_built_in_functions_that_a_parent_observes(node, call, code):
     (code / "accessor.py").write_text(
         "import os, time\nclass Accessor:\n    getcwd, open, gmtime = os.getcwd, open, time.gmtime\n"

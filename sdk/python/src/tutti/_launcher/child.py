@@ -65,7 +65,7 @@ class Template:
     ) -> None:
         # Not set if the step has chosen a working directory, which all attempts of this parent then share.
         self._attempt_directory = os.environ.pop("TUTTI_PRELOAD_CWD", None)
-        self.inputs = ImportInputs(cold_modules)
+        self.inputs = ImportInputs(cold_modules, self._attempt_directory)
         self.generators = Generators()
         self.is_stale = False
         # A child writes its import time there, and unmaps it before the job runs.
@@ -220,7 +220,7 @@ class Template:
             paths.bundle_directories(bundle),
             paths.listed_directories(bundle or os.environ.get("TUTTI_BUNDLE")),
         )
-        if cause := self._conflict({*added, *listed}.difference(sys.path), variables):
+        if cause := self._conflict(directory, {*added, *listed}.difference(sys.path), variables):
             self._restart(cause, variables)
         self._adapt(variables)
         if session:
@@ -242,7 +242,8 @@ class Template:
     def _continue(self, session: Session, descriptors: list[int]) -> None:
         """Like `_start`, for a further job of a session."""
         directory, keyctl, variables, modules = self._read_job(descriptors[0])
-        if cause := self._conflict(set(), variables) or session.imports.conflict(variables):
+        cause = self._conflict(directory, set(), variables) or session.imports.conflict(variables)
+        if cause:
             shutdown.finalize()  # For the earlier jobs, so without the log and the directory of this one.
         _enter(descriptors, directory, keyctl)
         if cause:
@@ -251,12 +252,16 @@ class Template:
         session.start_job(variables)
         import_modules([name for name in modules if name not in sys.modules])
 
-    def _conflict(self, directories: set[str], variables: dict[bytes, bytes]) -> str:
+    def _conflict(
+        self, working_directory: bytes, directories: set[str], variables: dict[bytes, bytes]
+    ) -> str:
         """Why a new interpreter could import something else than the parent has; empty if it cannot."""
         if self.is_stale:
             return "the preloaded libraries are out of date"
         if self.generators.has_global_seed:
             return "a preloaded library seeds a global random generator"
+        if cause := self.inputs.file_conflict(os.fsdecode(working_directory)):
+            return cause
         return self.inputs.conflict(directories, variables.keys() - {b"HOME"})
 
     def _restart(self, cause: str, variables: dict[bytes, bytes]) -> NoReturn:

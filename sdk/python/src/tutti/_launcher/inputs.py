@@ -2,10 +2,10 @@
 would import something else.
 
 A *warm parent* imports libraries once, and forks a process for each job. While it imports,
-`ImportInputs` records the variables that are read, the files that are opened, and the names that
-are looked up, including those not found. It then answers two questions. `have_changed` says whether
-the parent is stale, for example after `pip install`. `conflict` says whether one job differs: it
-sets a variable that an import has read, or its bundle has a module with a name that was imported.
+`ImportInputs` records the variables that are read, and the files and modules that are looked for,
+including those not found. It then answers two questions. `have_changed` says whether the parent is
+stale, for example after `pip install`. `conflict` and `file_conflict` say whether one job differs: it
+sets a variable that an import has read, or brings a module or a file that an import has looked for.
 Without them, a step would silently run with an old library, or ignore `OMP_NUM_THREADS`.
 """
 
@@ -43,11 +43,18 @@ _NATIVE_NAMES = (b"TZ", b"LANG")
 _METADATA_SUFFIXES = (".dist-info", ".egg-info")
 _VOLATILE_DIRECTORIES = ("/proc/", "/sys/", "/dev/")
 _FULL_CHECK_INTERVAL_SECONDS = 10
+_stat = os.stat  # Stays unobserved, so that this module does not record its own calls.
 
 
 class ImportInputs:
-    def __init__(self, cold_modules: Iterable[str]) -> None:
-        """`cold_modules` are those that a new interpreter also imports before it sees the bundle."""
+    def __init__(self, cold_modules: Iterable[str], job_directory: str | None = None) -> None:
+        """`cold_modules` are those that a new interpreter also imports before it sees the bundle.
+
+        `job_directory` is the working directory that the imports see, if each job has its own.
+        """
+        self._job_directory = job_directory
+        # The files that the imports have not found there, by relative path.
+        self._missing_job_files: set[str] = set()
         self._unshadowed = {*cold_modules, *sys.builtin_module_names}
         # The top-level modules that the imports have looked for, whether or not they exist.
         self._names: set[str] = set()
@@ -87,6 +94,7 @@ class ImportInputs:
             replaced(type(os.environ), "__getitem__", read_variable),
             observed(builtins, "open", self._record_open),
             observed(io, "open", self._record_open),
+            observed(os, "stat", self._record_lookup),
             self._clock.recording(),
         ):
             yield
@@ -100,8 +108,21 @@ class ImportInputs:
         # A file that the imports write is no input, and may not outlast the first job.
         if mode.strip("bt") != "r" or _has_changed_since(path, self._started):
             self._written_files.add(path)
+        elif not os.access(file, os.F_OK):
+            self._record_missing(path)
         elif not path.startswith(_VOLATILE_DIRECTORIES):
             self._data_files.setdefault(path, _version(path))
+
+    def _record_lookup(self, path: Any, *, dir_fd: int | None = None, **kwargs: Any) -> None:
+        """Sees each `exists` and `isfile`, with which libraries search for their configuration."""
+        if dir_fd is None and not os.access(path, os.F_OK):
+            self._record_missing(os.path.abspath(os.fsdecode(path)))
+
+    def _record_missing(self, path: str) -> None:
+        if self._job_directory and path.startswith(f"{self._job_directory}/"):
+            self._missing_job_files.add(path.removeprefix(f"{self._job_directory}/"))
+        elif not path.startswith(_VOLATILE_DIRECTORIES):
+            self._data_files.setdefault(path, 0)
 
     def record_files(self, immutable: Iterable[str]) -> None:
         """Records the files and directories to check later. Call it after the imports.
@@ -114,8 +135,9 @@ class ImportInputs:
                 self._directories[path] = _change_time(path)
                 self._listings[path] = self._relevant_entries(path)
         self._loose_files[sys.executable] = _version(sys.executable)
+        # A missing file that exists by now is a cache.
+        self._missing_job_files = {name for name in self._missing_job_files if not _version(name)}
         for path, version in self._data_files.items():
-            # A missing file that exists by now is a cache.
             if (
                 path not in self._written_files
                 and not path.startswith(skipped)
@@ -162,6 +184,13 @@ class ImportInputs:
             for entry in self._relevant_entries(directory):
                 if _affects_imports(directory, entry):
                     return f"{entry} in its bundle can change what the preloaded libraries import"
+        return ""
+
+    def file_conflict(self, job_directory: str) -> str:
+        """Why a job with this working directory cannot use the parent's imports; empty if it can."""
+        for name in self._missing_job_files:
+            if os.path.isfile(f"{job_directory}/{name}"):
+                return f"a preloaded library reads {name} in the working directory"
         return ""
 
     def _relevant_entries(self, directory: str) -> set[str]:
@@ -215,7 +244,7 @@ def _sources(directory: str) -> dict[str, bytes]:
 
 def _change_time(path: str) -> int:
     try:
-        return os.stat(path).st_ctime_ns
+        return _stat(path).st_ctime_ns
     except OSError:
         return 0
 
@@ -230,7 +259,7 @@ def _may_be_linked(path: str, status: os.stat_result) -> bool:
 def _version(path: str) -> int:
     """Returns a number that changes when the file does, or 0 if the file is missing."""
     try:
-        status = os.stat(path)
+        status = _stat(path)
     except OSError:
         return 0
     if _may_be_linked(path, status):
@@ -241,7 +270,7 @@ def _version(path: str) -> int:
 def _has_changed_since(path: str, start: float) -> bool:
     """Whether the file was written or replaced between `start` and now."""
     try:
-        status = os.stat(path)
+        status = _stat(path)
     except OSError:
         return False
     changed = status.st_ctime
