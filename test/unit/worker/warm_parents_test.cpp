@@ -105,7 +105,7 @@ TEST_CASE("a job takes the idle parent that has most of its libraries") {
     idle.add(std::move(parent));
   }
   for (const auto expected : {2, 1, 4, 3})
-    CHECK(number_of(idle.take({.key = "a", .branch = {"a", "b", "c"}})) == expected);
+    CHECK(number_of(idle.take({.key = "a", .branch = {"a", "b", "c"}}, 10)) == expected);
 }
 
 TEST_CASE("a job waits briefly for a busy parent that has more of its libraries") {
@@ -169,17 +169,28 @@ TEST_CASE("a lack of memory removes spare parents first, and those with a sessio
     CHECK(number_of(idle.take_excess()) == expected);
 }
 
-TEST_CASE("the parent of a session serves another run only for lack of capacity") {
+TEST_CASE("the parent of an active session serves another run only for lack of capacity") {
   python_options options{.warm_max = 9, .warm_memory_bytes = 100};
   idle_parents idle{options};
   idle.add(numbered_parent(1, "a", "x"));
   idle.add(numbered_parent(2, "a", "y"));
   idle.add(numbered_parent(3, "a"));
-  CHECK(number_of(idle.take({.key = "a", .session = "x"})) == 1);
-  CHECK(number_of(idle.take({.key = "a", .session = "z"})) == 3);
-  CHECK(number_of(idle.take({.key = "a"})) == 0);
+  CHECK(number_of(idle.take({.key = "a", .session = "x"}, 10)) == 1);
+  CHECK(number_of(idle.take({.key = "a", .session = "z"}, 10)) == 3);
+  CHECK(number_of(idle.take({.key = "a"}, 10)) == 0);
   options.warm_max = 1;
-  CHECK(number_of(idle.take({.key = "a"})) == 2);
+  CHECK(number_of(idle.take({.key = "a"}, 10)) == 2);
+}
+
+TEST_CASE("the parent of a session that has paused for a second serves another run") {
+  const python_options options{.warm_max = 9, .warm_memory_bytes = 100};
+  idle_parents idle{options};
+  idle.add(numbered_parent(1, "a", "x"));
+  idle.add(numbered_parent(2, "a", "y"));
+  CHECK(number_of(idle.take({.key = "a", .session = "z"}, 1000)) == 0);
+  CHECK(number_of(idle.take({.key = "a", .run = "x"}, 1001)) == 0);
+  CHECK(number_of(idle.take({.key = "a", .session = "z"}, 1001)) == 1);
+  CHECK(number_of(idle.take({.key = "a", .session = "y"}, 20'000)) == 2);
 }
 
 TEST_CASE("sessions, spare parents and old parents expire") {

@@ -16,6 +16,9 @@ namespace {
 
 /// Sessions expire, because a node is not notified when a run finishes.
 constexpr std::int64_t session_idle_max_ms = 30'000;
+/// The next step of a run usually follows within this time. After it, the run has probably finished
+/// or waits for something, so its parent is better used than importing the libraries once more.
+constexpr std::int64_t session_reservation_ms = 1000;
 constexpr std::int64_t spare_parent_idle_max_ms = 300'000;
 constexpr std::ptrdiff_t idle_sessions_per_key_max = 16;
 
@@ -71,7 +74,7 @@ const idle_parent* idle_parents::find_best(const warm_claim& claim) const {
   return best;
 }
 
-std::optional<idle_parent> idle_parents::take(const warm_claim& claim) {
+std::optional<idle_parent> idle_parents::take(const warm_claim& claim, std::int64_t now_ms) {
   const auto fits = [&](const idle_parent& one) { return one.claim.key == claim.key; };
   for (const auto* one : {find_session(claim.session), find_best(claim)})
     if (one != nullptr && fits(*one))
@@ -79,9 +82,15 @@ std::optional<idle_parent> idle_parents::take(const warm_claim& claim) {
   const auto oldest = std::ranges::find_if(parents_, fits);
   if (oldest == parents_.end())
     return std::nullopt;
-  // All parents with this key hold sessions of other runs. Leave them alone if one more parent of
-  // the same size fits into the pool. Parents without a session do not count, since it can displace
-  // them.
+  // All parents with this key hold other sessions.
+  const auto paused = std::ranges::find_if(parents_, [&](const idle_parent& one) {
+    return fits(one) && one.claim.run != claim.run
+           && now_ms - one.used_ms >= session_reservation_ms;
+  });
+  if (paused != parents_.end())
+    return extract(paused);
+  // Leave them alone if one more parent of the same size fits into the pool. Parents without a
+  // session do not count, since it can displace them.
   auto kept_bytes = oldest->state.parent_bytes;
   std::size_t kept_count = 1;
   for (const auto& one : parents_)

@@ -58,8 +58,9 @@ public:
   const idle_parent* find_best(const warm_claim& claim) const;
 
   /// Takes the parent with the claim's session, or else the best one without a session. A parent
-  /// with another run's session is taken only if there is no capacity for a new parent.
-  std::optional<idle_parent> take(const warm_claim& claim);
+  /// with another run's session is taken only if that session has paused, or if there is no
+  /// capacity for a new parent.
+  std::optional<idle_parent> take(const warm_claim& claim, std::int64_t now_ms);
 
   /// Removes a parent while there are too many, or they have too much memory: first transient ones
   /// and duplicates, then the least recently used, and those with a session last.

@@ -126,7 +126,7 @@ bool warm_pool::should_wait(const warm_claim& claim,
 std::optional<supervisor_process> warm_pool::take(warm_claim& claim) {
   if (claim.is_last_of_run && idle_.find_session(claim.session) == nullptr)
     idle_.end_sessions_of(claim.run);
-  auto parent = claim.key.empty() ? std::nullopt : idle_.take(claim);
+  auto parent = claim.key.empty() ? std::nullopt : idle_.take(claim, warm_clock_ms());
   claim.parent_branches = with_module_list(parent ? parent->claim.parent_branches : module_list{},
                                            claim.branch);
   // Record the parent as busy, so that other jobs may wait for it. That is pointless for a session,
