@@ -565,7 +565,8 @@ std::string_view to_string(key_scope x) {
   if (x.has_workflow)
     return x == job_list_scope ? "the workflow or a loop" : "the workflow or a job";
   if (x.kinds.contains(model::step_kind::step))
-    return x.kinds.contains(model::step_kind::foreach) ? "a job" : "a job with a type";
+    return x.kinds.contains(model::step_kind::foreach) ? "a job"
+                                                       : "a job that is no loop or subworkflow";
   return x.kinds == model::step_kind_set{model::step_kind::foreach} ? "a foreach" : "a job";
 }
 

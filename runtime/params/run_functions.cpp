@@ -44,6 +44,9 @@ result<value> from_trigger(const run_answers& in, const std::string& name) {
 }
 
 result<value> from_signal(const run_answers& in, const arguments& args) {
+  if (in.trigger_params && !in.signal)
+    return no_answer("getFromSignal", "a workflow's params cannot read the event of signal "
+                                        + bracketed(args[0]) + "; move the expression to a step");
   return found_or(in.signal ? in.signal(args[0], args[1]) : std::nullopt, "getFromSignal",
                   "the run was not started by a signal " + bracketed(args[0]) + " with a param "
                     + bracketed(args[1]));

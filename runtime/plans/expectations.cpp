@@ -169,7 +169,7 @@ status check_target(const shard_reader& from, const views::run_name& target,
   if (expected.run_id && expected.run_id != now.run_id) {
     const auto user = starter_of(from, latest);
     return state_changed(
-      fmt::format("The latest run of instance [{}][{}] is {}, not {}: it was {}{}",
+      fmt::format("The latest attempt of instance [{}][{}] is {}, not {}: it was {}{}",
                   target.workflow_id, target.instance_id, latest.run_id, *expected.run_id,
                   latest.run_id == 1 ? "started" : "restarted", by_user(user)),
       user);

@@ -90,6 +90,17 @@ TEST_CASE("match params are conditions on one instance") {
   CHECK(started_by(w, 1) == R"({"A":3})");
 }
 
+TEST_CASE("a workflow param that reads an event fails the run, and names the remedy") {
+  world w;
+  w.push(R"~(
+    "!from<long>": "params.getFromSignal('A', 'day')"
+    jobs: [job: {id: a, type: noop}])~",
+         {.triggers = R"([{"definitions": {"A": {}}}])"});
+  w.announce("A", R"({"day": 7})");
+  CHECK(w.run() == "FAILED");
+  CHECK(boost::json::serialize(w.view()).find("move the expression to a step") != std::string::npos);
+}
+
 TEST_CASE("steps read the params of the trigger and of its signals, also inside loops") {
   world w;
   w.push(R"~(

@@ -39,7 +39,10 @@ std::string partition_check_text(const json_value& partition) {
   if (checks.empty() || text_of(checks.front(), "status") == "passed")
     return {};
   const auto& worst = checks.front();
-  const auto message = text_of(worst, "message");
+  auto message = text_of(worst, "message");
+  // The message of the step repeats the status.
+  if (constexpr std::string_view repeated = "the check failed: "; message.starts_with(repeated))
+    message.erase(0, repeated.size());
   return one_line("check " + text_of(worst, "name") + " " + text_of(worst, "status")
                   + (message.empty() ? "" : ": " + message));
 }
