@@ -260,7 +260,8 @@ class Template:
             return "the preloaded libraries are out of date"
         if self.generators.has_global_seed:
             return "a preloaded library seeds a global random generator"
-        if cause := self.inputs.file_conflict(os.fsdecode(working_directory)):
+        bundle = os.fsdecode(variables.get(b"TUTTI_BUNDLE", b""))
+        if cause := self.inputs.file_conflict(os.fsdecode(working_directory), bundle):
             return cause
         return self.inputs.conflict(directories, variables.keys() - {b"HOME"})
 

@@ -21,7 +21,7 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from .clock import ClockReads
-from .paths import file_of, is_installed
+from .paths import file_of, is_installed, start_directory
 from .preload import observed, replaced
 
 # Python, the C library and numerical libraries read these without `os.environ`.
@@ -186,10 +186,14 @@ class ImportInputs:
                     return f"{entry} in its bundle can change what the preloaded libraries import"
         return ""
 
-    def file_conflict(self, job_directory: str) -> str:
-        """Why a job with this working directory cannot use the parent's imports; empty if it can."""
+    def file_conflict(self, job_directory: str, bundle: str) -> str:
+        """Why a job with these files cannot use the parent's imports; empty if it can.
+
+        The job has yet to copy its bundle, if it has one, into its directory.
+        """
         for name in self._missing_job_files:
-            if os.path.isfile(f"{job_directory}/{name}"):
+            directories = [job_directory, start_directory(bundle)] if bundle else [job_directory]
+            if any(os.path.isfile(f"{directory}/{name}") for directory in directories):
                 return f"a preloaded library reads {name} in the working directory"
         return ""
 

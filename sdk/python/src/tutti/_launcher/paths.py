@@ -30,6 +30,12 @@ def listed_directories(bundle: str | None) -> list[str]:
     ]
 
 
+def start_directory(bundle: str) -> str:
+    """The directory of the bundle whose copy becomes the working directory of a step."""
+    listing = f"{bundle}/.tutti/start-directory"
+    return f"{bundle}/{os.fsdecode(read_bytes(listing))}" if os.access(listing, os.F_OK) else bundle
+
+
 def is_installed(path: str) -> bool:
     return "-packages/" in path or path.startswith(os.path.dirname(os.__file__))
 
