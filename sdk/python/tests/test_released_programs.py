@@ -10,7 +10,7 @@ from harness import BIN
 
 import tutti
 from tutti._api import location
-from tutti._runtime import run_warnings, runner
+from tutti._runtime import invocation, run_warnings
 from tutti.errors import DefinitionWarning
 
 ONE = "@tutti.step\ndef one(x=0) -> float: return 1\n"
@@ -172,7 +172,7 @@ def test_a_class_that_cannot_be_observed_does_not_fail_the_step(capsys):
             raise ConnectionError
 
     orders = Table("Orders", (), {})
-    assert runner._observe(lambda: orders.__name__, {}, {"args": {}}) == "Orders"
+    assert invocation._observe(lambda: orders.__name__, {}, {"args": {}}) == "Orders"
     assert "ConnectionError" in capsys.readouterr().err
 
 

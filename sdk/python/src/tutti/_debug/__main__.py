@@ -2,7 +2,7 @@
 
 It repeats a stored attempt on this machine, so that the user can debug a failure with its real
 inputs. `_select` finds the attempt, by default the innermost failed one. `workspace.py` provides
-its code, files and variables. The function is then called through `tutti._runtime.runner`, as on a
+its code, files and variables. The function is then called through `tutti._runtime`, as on a
 node, so that arguments and the result are treated in the same way. The result is printed, and the
 stored run does not change.
 """
@@ -32,9 +32,11 @@ from tutti._debug.workspace import DebugContext, copy_project, enter_work_direct
 from tutti._http.connection import Connection
 from tutti._http.protocol import Api
 from tutti._http.settings import Settings, load_settings
-from tutti._runtime import runner
 from tutti._runtime.call import STATE_INPUT, caller_state
 from tutti._runtime.checkpoints import download_checkpoint
+from tutti._runtime.invocation import call_function, planned_arguments
+from tutti._runtime.loading import import_modules, load_function
+from tutti._runtime.outputs import result_outputs
 from tutti._runtime.process import show_log_records
 from tutti._values.codec import Codec
 from tutti._values.handler import decode_arguments, encode_result
@@ -89,11 +91,11 @@ def _call_step(
     settings: dict[str, Any], plan: dict[str, Any], server: RunServer, traces: bool
 ) -> dict[str, Any]:
     function, inputs = (
-        runner._load(plan.get("function", settings["function"])),
+        load_function(plan.get("function", settings["function"])),
         settings.get("args") or {},
     )
     arguments = (
-        runner._planned_arguments(plan, inputs, server)
+        planned_arguments(plan, inputs, server)
         if plan
         else decode_arguments(function, inputs, Codec(server), strict=True)
     )
@@ -105,7 +107,7 @@ def _call_step(
             BlobStore(), trust=bool(plan), for_steps=bool(plan) and not plan.get("as_text")
         )
         outputs = (
-            runner._outputs(result, plan, codec)
+            result_outputs(result, plan, codec)
             if plan
             else encode_result(function, result, codec, exact=False)
         )
@@ -118,7 +120,7 @@ def _call_step(
 
     if traces:
         _break_at_start(function)
-    return runner._call(function, arguments, plan, show)
+    return call_function(function, arguments, plan, show)
 
 
 def _prepare(options: argparse.Namespace, login: Settings, directory: Path) -> Callable[[], object]:
@@ -147,7 +149,7 @@ def _prepare(options: argparse.Namespace, login: Settings, directory: Path) -> C
             )
         context._checkpoints().store(saved)
     show_log_records()
-    runner.import_modules(plan)
+    import_modules(plan)
     state = (settings.get("args") or {}).get(STATE_INPUT)
 
     def call() -> None:

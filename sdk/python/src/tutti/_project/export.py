@@ -76,7 +76,7 @@ from tutti._project.requirements import complete_lock
 from tutti._project.surroundings import empty_names, searchable_names, start_directory
 from tutti._project.tracking import Tracking, untracked_notice
 from tutti._project.workspace import Workspace, find_workspace, source_directory
-from tutti._runtime.runner import IMPORT_PATHS_FILE, NAMESPACES_FILE
+from tutti._runtime.loading import IMPORT_PATHS_FILE, NAMESPACES_FILE
 from tutti._trace.frames import function_location, is_user_file
 from tutti._values import project_directory
 from tutti._values.names import module_of_file, resolve

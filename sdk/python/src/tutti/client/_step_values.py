@@ -13,8 +13,8 @@ from typing import Any
 
 from tutti._api.context import Context, job_context
 from tutti._http.blobs import ServerStore
+from tutti._runtime.loading import load_function
 from tutti._runtime.plan import Evaluator, _Encoded
-from tutti._runtime.runner import _load
 from tutti._runtime.server import StepServer
 from tutti._values.codec import Codec
 from tutti._values.exact import EXACT
@@ -85,7 +85,9 @@ def load_arguments(run: RunReader, path: str, attempt: int | str, trust: bool) -
     inputs, server = settings.get("args") or {}, RunServer(step.run)
     if not plan:
         return (
-            decode_arguments(_load(settings["function"]), inputs, Codec(server), strict=True)
+            decode_arguments(
+                load_function(settings["function"]), inputs, Codec(server), strict=True
+            )
             if trust
             else inputs
         )
@@ -118,7 +120,7 @@ def load_result(run: RunReader, path: str, trust: bool) -> Any:
     elif step.step_id == "result" and "value_type" in step.params:
         schema = Schema.from_json(json.loads(step.params["value_type"]))
     elif settings and trust:
-        schema = result_schema(_load(settings["function"]))
+        schema = result_schema(load_function(settings["function"]))
     else:
         return response["outputs"]
     schema = schema if trust else _without_classes(schema)
