@@ -1,22 +1,23 @@
-# - job: {id: marts, type: dbt_daily, dbt: {project: /srv/shop, connection: dwh}, params: {tag: finance}}
-owner: data-platform
-status: stable
-support: "#data-platform"
-definition:
-  job_type: dbt_daily
-  step_type: Dbt
-  description: Builds the models with a tag and their parents, with the run date as the variable run_date
+# - job: {id: marts, type: dbt_daily, params: {project: /srv/shop, connection: dwh, tag: finance}}
+tutti: 2
+template:
+  id: dbt_daily
+  description: Builds the models with a tag and their parents, with the run's date as the variable run_date
   params:
-    tag: {type: STRING, value: daily, validator: "@NotBlank"}
-    dbt:
-      type: MAP
-      value:
-        project: {type: STRING, internal_mode: REQUIRED}
-        connection: {type: STRING, internal_mode: REQUIRED}
-        schema: {type: STRING, internal_mode: OPTIONAL}
-        select: {type: STRING, value: "+tag:${tag}"}
-        threads: {type: LONG, value: 4}
-        vars:
-          type: MAP
-          value:
-            run_date: {type: STRING, value: "${TARGET_RUN_DATE_ISO}"}
+    tag: daily
+    program: dbt
+  param_schema:
+    project: {type: string, minLength: 1, description: The directory of the dbt project on the node}
+    connection: {type: string}
+    tag: {minLength: 1}
+    program: {description: The path of dbt if it is in a Python environment}
+  jobs:
+    - job:
+        id: build
+        dbt:
+          project: $project
+          connection: $connection
+          program: $program
+          select: "+tag:${tag}"
+          threads: 4
+          vars: {run_date: $TARGET_RUN_DATE_ISO}

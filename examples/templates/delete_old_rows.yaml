@@ -1,20 +1,24 @@
-# - job: {id: trim, type: delete_old_rows, sql: {connection: dwh}, params: {table: events, keep_days: 30}}
-owner: data-platform
-status: stable
-support: "#data-platform"
-definition:
-  job_type: delete_old_rows
-  step_type: Sql
-  description: Deletes the rows of a table that are more than keep_days older than the run
+# - job: {id: trim, type: delete_old_rows, params: {connection: dwh, table: events, keep_days: 30}}
+tutti: 2
+template:
+  id: delete_old_rows
+  description: Deletes the rows of a table that are more than keep_days older than the run's date
   params:
-    table: {type: STRING, internal_mode: REQUIRED, validator: "@NotBlank"}
-    column: {type: STRING, value: day}
-    keep_days: {type: LONG, value: 90, validator: "param >= 1"}
-    first_kept_day:
-      type: STRING
-      expression: new DateTime(RUN_TS).withZone(DateTimeZone.forID(WORKFLOW_CRON_TIMEZONE)).minusDays(keep_days).toString('yyyy-MM-dd')
-    sql:
-      type: MAP
-      value:
-        connection: {type: STRING, internal_mode: REQUIRED}
-        query: {type: STRING, value: "delete from IDENTIFIER(:table) where IDENTIFIER(:column) < :first_kept_day"}
+    column: day
+    keep_days: 90
+  param_schema:
+    connection: {type: string}
+    table: {type: string, minLength: 1}
+    column: {description: The column with the date of a row}
+    keep_days: {minimum: 1}
+  outputs: {deleted: "${row_count@delete}"}
+  jobs:
+    - job:
+        id: delete
+        params:
+          "!first_kept_day": DateTimeFormat.forPattern('yyyyMMdd').parseDateTime(TARGET_RUN_DATE).minusDays(keep_days).toString('yyyy-MM-dd')
+        sql:
+          connection: $connection
+          query: delete from IDENTIFIER(:table) where IDENTIFIER(:column) < :first_kept_day
+          # Expired rows are no new data, so the step announces nothing to the table's readers.
+          partitions: {day: []}

@@ -1,4 +1,6 @@
 # - job: {id: load, type: Shell, sub_type: dlt_load, bundle: ., params: {source: "shop_api:orders", destination: snowflake, dataset: raw_shop}}
+#
+# This template is in Maestro's form, which is merged into the calling step. Only that form can run with the caller's bundle and `env`.
 owner: data-platform
 status: stable
 support: "#data-platform"

@@ -24,6 +24,7 @@ template:
           query:
             - drop table if exists IDENTIFIER(:staging)
             - create table IDENTIFIER(:staging) as select * from IDENTIFIER(:source)
+          partitions: {day: []}    # The staging table has no readers, so nothing is announced.
     - job:
         id: audit_volume
         sql:
@@ -39,4 +40,7 @@ template:
           expect: no_rows
     - job:
         id: publish
-        sql: {connection: $connection, query: {file: sql/publish.sql}}
+        sql:
+          connection: $connection
+          query: {file: sql/publish.sql}
+          partitions: {}    # All rows are replaced, so the table is announced as a whole.

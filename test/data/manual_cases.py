@@ -298,7 +298,7 @@ CASES = {
     "reference/signals:revenue": Case(
         signals={"db/orders": {"day": 20260101, "region": "eu"}, "db/rates": {"day": 20260101}}
     ),
-    "reference/templates:trim": Case('"row_count": 1'),
+    "reference/templates:trim": Case('"deleted": 1'),
     "reference/templates:purge": Case(
         "keeping 30 days of events",
         context="- job: {id: trim, type: purge, params: {table: events}}\n",

@@ -26,10 +26,8 @@ class Purged(NamedTuple):
 def examples(keep_days: int = 7) -> str:
     publish = tutti.template("write_audit_publish", outputs=Published)
     published = publish(connection="dwh", source="orders", table="checked_orders")
-    tutti.job("Sql", template="delete_old_rows")(
-        sql={"connection": "dwh"}, table="events", keep_days=keep_days
-    )
-    tutti.job("Copy", template="export_table")(
+    tutti.template("delete_old_rows")(connection="dwh", table="events", keep_days=keep_days)
+    tutti.job("Copy", template="copy_table")(
         copy={"from": {"connection": "dwh"}}, table="orders", format="csv"
     )
     purged = tutti.template("purge", outputs=Purged)(table="events", ARGUMENTS)
@@ -42,7 +40,11 @@ def test_the_examples_of_the_page_run(node: Node) -> None:
     path = node.folder / "dwh.db"
     node.ok("POST", "/connections", {"connection": {"name": "dwh", "url": f"sqlite:///{path}"}})
     [purge] = re.findall(r"^```yaml\n(tutti: 2\ntemplate:.*?)^```", PAGE, re.M | re.S)
-    for file in [node.file(purge, "purge.yaml"), *ROOT.glob("examples/templates/*.yaml")]:
+    for file in [
+        node.file(purge, "purge.yaml"),
+        *ROOT.glob("examples/templates/*.yaml"),
+        ROOT / "test/fixtures/maestro_templates/copy_table.yaml",
+    ]:
         node.tutti("template", "push", file)
     (node.folder / "code").mkdir()
     program = node.folder / "code/examples.py"

@@ -6,20 +6,33 @@ import sqlite3
 import pytest
 from harness import ROOT
 
-EXAMPLES = ROOT / "examples/templates"
-TRIM = "id: trim, type: delete_old_rows, sql: {connection: events}"
+TEMPLATES = [
+    *ROOT.glob("examples/templates/*.yaml"),
+    *ROOT.glob("test/fixtures/maestro_templates/*.yaml"),
+]
+TRIM = "id: trim, type: trim_table, sql: {connection: events}"
 
 
 @pytest.fixture(scope="module")
 def database(node, tmp_path_factory):
     path = tmp_path_factory.mktemp("templates") / "events.db"
     node.ok("POST", "/connections", {"connection": {"name": "events", "url": f"sqlite:///{path}"}})
-    for file in EXAMPLES.glob("*.yaml"):
+    for file in TEMPLATES:
         node.tutti("template", "push", file)
     opened = sqlite3.connect(path, isolation_level=None)
     opened.execute("create table events (day text)")
     yield opened
     opened.close()
+
+
+@pytest.fixture
+def program(node, tmp_path):
+    """A dbt that prints its arguments, and the connection `memory` for it."""
+    node.ok("POST", "/connections", {"connection": {"name": "memory", "url": "duckdb://"}})
+    path = tmp_path / "dbt"
+    path.write_text('#!/bin/sh\necho "$@"\n')
+    path.chmod(0o755)
+    return path
 
 
 def workflow(name, job, keys=""):
@@ -51,12 +64,13 @@ def timeline(node, name, step):
     )
 
 
-def test_delete_old_rows_keeps_the_recent_days(node, database):
+@pytest.mark.parametrize("job", [TRIM, "id: trim, type: delete_old_rows, connection: events"])
+def test_a_template_deletes_all_but_the_recent_days(node, database, job):
     database.executescript(
         "delete from events; insert into events values ('2026-01-02'), ('2026-01-03'), ('2026-01-05')"
     )
     node.run(
-        workflow("trimmed", f"{TRIM}, table: events, keep_days: 2"), "-p", "RUN_TS=1767614400000"
+        workflow("trimmed", f"{job}, table: events, keep_days: 2"), "-p", "RUN_TS=1767614400000"
     )  # 2026-01-05
     assert database.execute("select day from events").fetchall() == [
         ("2026-01-03",),
@@ -93,30 +107,59 @@ def test_write_audit_publish_publishes_only_rows_that_pass(node, database):
     assert database.execute("select id from clean").fetchall() == [(3,), (4,)]
 
 
-def test_export_table_stores_a_file_of_the_run(node, database):
+def test_the_examples_announce_only_what_they_have_published(node, database):
+    database.executescript(
+        "create table dated (id, day); insert into dated values (1, '2025-01-01')"
+    )
+    for job in (
+        "type: write_audit_publish, source: dated, table: announced",
+        "type: delete_old_rows, table: announced",
+    ):
+        definition = workflow(
+            "announcing", f"id: a, connection: events, {job}", "  day: '2026-01-05'\n"
+        )
+        node.run(definition)
+    events = node.get("/signals?name=table:events/announced&first=5")["elements"]
+    assert [event.get("params") for event in events] == [None]
+
+
+@pytest.mark.parametrize(
+    "call",
+    ["export_table, connection: events", "copy_table, copy: {from: {connection: events}}"],
+)
+def test_a_template_exports_a_table_as_a_file_of_the_run(node, database, call):
     database.execute("insert into events values ('2026-01-06')")
     node.run(
-        workflow(
-            "exported",
-            "id: a, type: export_table, copy: {from: {connection: events}}, table: events, format: csv",
-        ),
+        workflow("exported", f"id: a, type: {call}, table: events, format: csv"),
         "-p",
         "TARGET_RUN_DATE=20260106",
     )
-    (file,) = node.get("/workflows/exported/instances/latest/runs/1/files")["files"]
+    (file,) = json.loads(node.tutti("run", "files", "exported").stdout)["files"]
     assert file["name"] == "events-20260106.csv"
     assert b"2026-01-06" in node.call("GET", file["url"], base="").body
 
 
 @pytest.mark.usefixtures("database")
-def test_dbt_daily_selects_the_tag_and_merges_the_variables(node, tmp_path):
-    node.ok("POST", "/connections", {"connection": {"name": "memory", "url": "duckdb://"}})
-    program = tmp_path / "dbt"
-    program.write_text('#!/bin/sh\necho "$@"\n')
-    program.chmod(0o755)
+def test_dbt_daily_selects_the_tag_and_passes_the_date(node, program):
+    arguments = (
+        f"project: {ROOT}/examples/dbt, connection: memory, program: {program}, tag: finance"
+    )
+    node.run(
+        workflow("daily", f"id: a, type: dbt_daily, {arguments}"),
+        "-p",
+        "TARGET_RUN_DATE=20260106",
+        code=1,
+    )
+    log = node.tutti("logs", "daily", "1", "a/build").stdout
+    assert "build --select +tag:finance --threads=4" in log
+    assert json.loads(log.partition("--vars=")[2].splitlines()[0]) == {"run_date": "2026-01-06"}
+
+
+@pytest.mark.usefixtures("database")
+def test_the_variables_of_a_step_are_merged_with_those_of_its_template(node, program):
     settings = f"project: {ROOT}/examples/dbt, connection: memory, program: {program}, vars: {{team: north}}"
     node.run(
-        workflow("built", f"id: a, type: dbt_daily, tag: finance, dbt: {{{settings}}}"),
+        workflow("built", f"id: a, type: dbt_tag, tag: finance, dbt: {{{settings}}}"),
         "-p",
         "TARGET_RUN_DATE=20260106",
         code=1,
@@ -136,15 +179,15 @@ def test_dbt_daily_selects_the_tag_and_merges_the_variables(node, tmp_path):
     ("job", "message"),
     [
         (TRIM, "[table] is a required parameter"),
-        ("id: trim, type: delete_old_rows, table: events", "[connection] is a required parameter"),
+        ("id: trim, type: trim_table, table: events", "[connection] is a required parameter"),
         (
-            "id: trim, type: delete_old_rows, table: a, sql: {connection: events, query: 'select ${table}'}",
+            "id: trim, type: trim_table, table: a, sql: {connection: events, query: 'select ${table}'}",
             "write :table",
         ),
         (f"{TRIM}, table: events, keep_days: many", "keep_days"),
         (f"{TRIM}, table: events, keep_days: 0", "violates the validator"),
         (
-            "id: trim, type: dbt_daily, dbt: {project: /a, connection: events, profiles_dir: a}",
+            "id: trim, type: dbt_tag, dbt: {project: /a, connection: events, profiles_dir: a}",
             "either dbt.connection or dbt.profiles_dir",
         ),
     ],
@@ -211,16 +254,14 @@ def test_templates_are_listed_and_shown(node):
         element["definition"]["job_type"]
         for element in json.loads(node.tutti("template", "list").stdout)["elements"]
     }
-    assert names >= {file.stem for file in EXAMPLES.glob("*.yaml")}
+    assert names >= {file.stem for file in TEMPLATES}
     rows = [
         line.split()
-        for line in node.tutti(
-            "template", "show", "delete_old_rows", "-o", "text"
-        ).stdout.splitlines()
+        for line in node.tutti("template", "show", "trim_table", "-o", "text").stdout.splitlines()
     ]
     assert ["sql.connection", "STRING", "yes"] in [row[:3] for row in rows]
     assert ["keep_days", "LONG", "no", "param", ">=", "1", "90"] in rows
-    assert node.tutti("template", "show", "delete_old_rows", "v9", code=None).returncode != 0
+    assert node.tutti("template", "show", "trim_table", "v9", code=None).returncode != 0
 
 
 def test_usages_follow_loops_inheritance_and_versions_and_guard_a_deletion(node):

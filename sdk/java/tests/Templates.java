@@ -28,7 +28,7 @@ public class Templates {
   }
 
   private static Task trim(Scope scope, String id) {
-    return scope.template(id, "delete_old_rows").field("sql", Map.of("connection", "dwh"))
+    return scope.template(id, "trim_table").field("sql", Map.of("connection", "dwh"))
         .param("table", Value.of("events")).param("keep_days", Value.of(30));
   }
 
@@ -38,7 +38,7 @@ public class Templates {
         .param("table", Value.of("checked_orders")).output("rows", Type.LONG);
     Task report = workflow.shell("report", "echo \"published $rows rows\"").param("rows", rows);
     Task trim = trim(workflow, "trim").after(report);
-    workflow.template("export", "export_table").field("copy", Map.of("from", Map.of("connection", "dwh")))
+    workflow.template("export", "copy_table").field("copy", Map.of("from", Map.of("connection", "dwh")))
         .param("table", Value.of("orders")).param("format", Value.of("csv")).after(trim);
     var deleted = workflow.foreach("each", "name", Value.of(Type.STRINGS, List.of("a", "b")),
         (body, name) -> body.template("purge", "purge").param("table", name).output("deleted", Type.LONG)).collect(output -> output);

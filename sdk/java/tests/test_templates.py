@@ -16,13 +16,17 @@ PAGE = (ROOT / "docs/reference/templates.md").read_text()
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
-    """A node with the templates of the page, and their connection."""
+    """A node with the templates of the page, some in Maestro's form, and their connection."""
     node = Node(tmp_path_factory.mktemp("templates"), "--python", ROOT / "build/data/bin/python")
     try:
         url = f"sqlite:///{node.folder}/dwh.db"
         node.ok("POST", "/connections", {"connection": {"name": "dwh", "url": url}})
         [purge] = re.findall(r"^```yaml\n(tutti: 2\ntemplate:.*?)^```", PAGE, re.M | re.S)
-        for file in [node.file(purge, "purge.yaml"), *ROOT.glob("examples/templates/*.yaml")]:
+        for file in [
+            node.file(purge, "purge.yaml"),
+            *ROOT.glob("examples/templates/*.yaml"),
+            *ROOT.glob("test/fixtures/maestro_templates/*.yaml"),
+        ]:
             node.tutti("template", "push", file)
         yield node
     finally:
