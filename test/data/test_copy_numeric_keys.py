@@ -75,6 +75,35 @@ def test_no_comparison_of_text_deletes_decimals_in_sqlite(copy, tmp_path):
         assert client.rows("t") == ["2|100.00", "3|10.5"]
 
 
+def test_a_new_column_of_decimals_in_sqlite_gets_a_warning(copy, tmp_path):
+    client = SqliteClient(tmp_path)
+    entries = {"mode": "append", "evolve": True, "columns": {"price": "decimal(12,2)"}}
+    loads = ["id,price\n1,9.50\n", "id,price\n2,10.25\n", "price,fine\n1,0.12345678901234567891\n"]
+    created, unchanged, added = (
+        copy(copy.file(content), client.place("t"), new_columns="add", **entries).get(
+            "tutti_warnings"
+        )
+        for content in loads
+    )
+    assert created[0].startswith('[decimal_as_text] SQLite stores the decimals of "price" in')
+    assert unchanged is None
+    assert 'of "fine" in' in added[0]
+
+
+@pytest.mark.parametrize(
+    ("columns", "definition"),
+    [({}, ""), ({"price": "float"}, ""), ({"price": "decimal(12,2)"}, "price DECIMAL(12,2)")],
+    ids=["inferred", "float", "own table"],
+)
+def test_prices_in_sqlite_that_get_no_warning_are_numbers(copy, tmp_path, columns, definition):
+    client = SqliteClient(tmp_path)
+    if definition:
+        client.run(f"create table t ({definition})")
+    source = copy.file("price\n9.50\n10.25\n")
+    assert "tutti_warnings" not in copy(source, client.place("t"), mode="append", columns=columns)
+    assert client.fetch("select max(price), sum(price > 10) from t") == [(10.25, 1)]
+
+
 def test_decimals_from_mariadb_are_numbers_in_sqlite_if_they_fit(copy, tmp_path, mariadb):
     client = SqliteClient(tmp_path)
     query = (

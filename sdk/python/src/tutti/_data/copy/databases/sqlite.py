@@ -7,8 +7,8 @@ New decimal columns are declared as DECIMAL_TEXT, which has text affinity and so
 Decimals and times are therefore strings, and SQL compares them as strings. Several methods make up
 for that: `match_keys` and `key_value` let a merge find a key in another spelling, `ordered_value`
 orders by value for `copy.newest`, and `_check_decimals` rejects a `copy.where` that would delete
-the wrong rows. SQLite cannot alter the type of a column, so `retype` edits the stored definition of
-the table.
+the wrong rows. The user's own queries get no such help, so `prepare_new` warns. SQLite cannot alter
+the type of a column, so `retype` edits the stored definition of the table.
 """
 
 from __future__ import annotations
@@ -27,9 +27,10 @@ from tutti._data.copy import conversion, number_text
 from tutti._data.copy.arrays import to_text, typed_if_possible
 from tutti._data.copy.cells import can_cast
 from tutti._data.copy.databases.table import ROW_NUMBER, STAGING, Table
-from tutti._data.copy.rows import Batch, Column, Rows, arrow_type_of, cast, text
+from tutti._data.copy.rows import Batch, Column, Rows, arrow_type_of, cast, listing, text
 from tutti._data.copy.where import Condition
 from tutti._data.errors import DataError
+from tutti._runtime.run_warnings import warn
 
 # The type of a column is that of the first key that occurs in its declared type, so BIGINT is an
 # integer. The keys of SQLite's own affinity rules come first.
@@ -150,6 +151,22 @@ class SqliteTable(Table):
         return None
 
     def prepare_new(self, rows: Rows) -> Rows:
+        rows = self._with_decimals_as_numbers(rows)
+        if names := [
+            column.name
+            for column in rows.columns
+            if self.definition(column).endswith(_DECIMAL_TEXT)
+        ]:
+            warn(
+                "decimal_as_text",
+                f"SQLite stores the decimals of {listing(names)} in the table {self.name} as text, which keeps all digits, "
+                "but sorts 9.50 after 10.25. To sort or compare them, write "
+                f"CAST({self.database.quote_identifier(names[0])} AS NUMERIC). To store numbers instead, set the type float "
+                "in copy.columns before the column is created",
+            )
+        return rows
+
+    def _with_decimals_as_numbers(self, rows: Rows) -> Rows:
         """Declares a decimal column with `prefers_number` as INTEGER or REAL, if that holds all its
         values exactly. SQL then compares the values as numbers.
         """
