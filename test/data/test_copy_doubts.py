@@ -84,6 +84,51 @@ def test_a_sum_by_chance_gets_no_warning(copy, content):
     assert not warnings_of(copy, copy.file(content))
 
 
+@pytest.mark.parametrize(
+    ("content", "row"),
+    [
+        ("a,b\nx,50\ny,100\nSubtotal,150\nz,7\n", 4),
+        ("a;b;c\nN;x;1.000,10\nN;y;(0,30)\nN Ergebnis;;999,80\nS;z;7\n", 4),
+        ("a,b\nx,4\nTotal x,4\ny,20\nz,30\nTotal y,50\nw,1\n", 6),
+        ("a,b\nx,12.40\ny,7.35\nMezisoučet,19.75\nz,7\n", 4),
+        ("a,b,c\nx,120,31\ny,345,18\nEurope,465,49\nz,7,2\n", 4),
+        ("year,zone,sex,n\n2020,7,Total,977\n2020,7,F,501\n2020,7,M,476\n", 2),
+        ("a,b\n" + "x,3\ny,-1\n" * 500 + "\nSubtotal,1000\nz,1\n", 1003),
+    ],
+    ids=["label", "accounting", "group of one", "other language", "name", "above", "many batches"],
+)
+def test_a_subtotal_gets_a_warning(copy, monkeypatch, content, row):
+    monkeypatch.setattr(csv_parser, "BATCH_BYTES", 1000)
+    (warning,) = warnings_of(copy, copy.file(content))
+    assert f"row {row} looks like a subtotal" in warning
+    assert not warnings_of(copy, copy.file(content, footer_rows=0))
+
+
+def test_a_subtotal_above_a_skipped_total_gets_a_warning(copy):
+    workbook = openpyxl.Workbook()
+    for row in [("a", "b"), ("x", 10.1), ("y", 25.2), ("x Total", 35.3), ("Grand Total", 35.3)]:
+        workbook.active.append(row)
+    workbook.save("in.xlsx")
+    (warning,) = warnings_of(copy, {"path": "in.xlsx", "footer_rows": 1})
+    assert 'row 4 looks like a subtotal ("x Total")' in warning
+
+
+@pytest.mark.parametrize(
+    "rows",
+    [
+        "Shell,120\nBP,345\nTotal,298\n",
+        "x,19.99\ny,19.99\nz,39.98\n",
+        "x,1000\ny,500\nz,1500\n",
+        "x,7\ny,12\nz,4\nw,23\n",
+        "x,812\ny,-455\nz,357\n",
+        "Partial,1\nAnnular,2\nTotal,3\n",
+    ],
+    ids=["a name", "multiples of a price", "round", "small", "both signs", "row numbers"],
+)
+def test_data_that_resembles_a_subtotal_gets_no_warning(copy, rows):
+    assert not warnings_of(copy, copy.file(f"a,b\n{rows}last,1\n"))
+
+
 def test_an_ordinary_last_row_costs_no_further_pass(copy, monkeypatch):
     passes, batches = [], csv_parser.Parser.batches
     monkeypatch.setattr(

@@ -10,7 +10,8 @@ cannot be data, and the `_check` functions reject each doubtful case with the se
 it: `header_row`, `data_row` or `footer_rows`. They cover data above the header, a header with a
 missing name, a row of units, a repeated header, a row of totals, and cells outside the named
 columns. The last three are checked while the batches are read. Further header rows
-(`extra_headers`) and sums without a known label (`totals`) can be data, and so only get a warning.
+(`extra_headers`), sums without a known label (`totals`) and `subtotals` can be data, and so only get
+a warning.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from typing import Literal
 
 import pyarrow.compute as pc
 
-from tutti._data.copy import doubts, extra_headers, totals
+from tutti._data.copy import doubts, extra_headers, subtotals, totals
 from tutti._data.copy.cells import FORMULA
 from tutti._data.copy.rows import (
     COLUMNS_MAX,
@@ -96,6 +97,7 @@ def find_table(grid: Rows, *, allows_short_rows: bool = True) -> Rows:
         return filter(len, below)
 
     last_row_check = totals.LastRowCheck(grid, below_header)
+    subtotal_check = subtotals.SubtotalCheck(grid)
 
     def batches() -> Iterator[Batch]:
         for batch in _without_footer(grid, below_header(), last_row_check):
@@ -110,6 +112,7 @@ def find_table(grid: Rows, *, allows_short_rows: bool = True) -> Rows:
                 _check_repeated_header(grid, Batch(arrays, batch.row_numbers), header)
             yield Batch([arrays[index] for index in names], batch.row_numbers)
 
+    may_have_subtotals = options.side == "from" and not options.exact and options.footer_rows != 0
     skipped = sum(row.number < first_row and row is not header for row in sample) + (
         options.footer_rows or 0
     )
@@ -121,7 +124,7 @@ def find_table(grid: Rows, *, allows_short_rows: bool = True) -> Rows:
     return dataclasses.replace(
         grid,
         columns=[Column(name) for name in names.values()],
-        batches=batches,
+        batches=(lambda: subtotal_check.watch(batches())) if may_have_subtotals else batches,
         is_grid=True,
         header_row=header.number,
         positions=list(names),

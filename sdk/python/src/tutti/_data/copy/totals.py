@@ -9,6 +9,7 @@ rows just above it already add up to more.
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import decimal
 import math
@@ -18,6 +19,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tutti._data.copy import doubts, number_text
+from tutti._data.copy.arrays import data_bytes
 from tutti._data.copy.rows import TYPED, Array, Batch, Batches, Rows, padded, quoted, records_of
 from tutti._data.errors import DataError
 
@@ -31,8 +33,8 @@ _EVIDENCE_MIN = 3
 
 
 @dataclasses.dataclass
-class _Sum:
-    """A number of the last row under one decimal separator, and the sum of the cells above it."""
+class Sum:
+    """A number of a row under one decimal separator, and the sum of the cells above it."""
 
     column: int
     separator: str
@@ -42,7 +44,8 @@ class _Sum:
     first_term: float = 0.0
 
     def terms(self, batch: Batch) -> Array:
-        return _nonzero_numbers(padded(batch, self.column + 1).arrays[self.column], self.separator)
+        numbers = numbers_of(padded(batch, self.column + 1).arrays[self.column], self.separator)
+        return numbers.filter(pc.not_equal(numbers, 0))
 
     def add(self, batch: Batch) -> None:
         if len(terms := self.terms(batch)):
@@ -50,10 +53,13 @@ class _Sum:
             self.actual += pc.sum(terms).as_py()
             self.term_count += len(terms)
 
+    @property
+    def last_digit(self) -> float:
+        return 10.0 ** min(0, int(self.stated.as_tuple().exponent))
+
     def equals(self, number: float) -> bool:
         """Whether the stated number is `number`, rounded to the stated digits."""
-        last_digit = 10.0 ** min(0, int(self.stated.as_tuple().exponent))
-        return math.isclose(number, self.stated, rel_tol=1e-12, abs_tol=last_digit / 2)
+        return math.isclose(number, self.stated, rel_tol=1e-12, abs_tol=self.last_digit / 2)
 
     def is_exceeded_by(self, batch: Batch) -> bool:
         """Whether the numbers of these rows have one sign, and already add up to more."""
@@ -104,7 +110,7 @@ class LastRowCheck:
 
     def _has_sums(self, cells: list[str], last: Batch) -> bool:
         """Whether at least half of the numbers are sums. The others can be averages or a year."""
-        sums = _stated_sums(cells)
+        sums = stated_sums(cells)
         column_count = len({each.column for each in sums})
         nearby = last.slice(max(0, len(last) - 1 - _NEARBY_ROWS), len(last) - 1)
         sums = [each for each in sums if not each.is_exceeded_by(nearby)]
@@ -118,11 +124,11 @@ class LastRowCheck:
         return 2 * len(evidence) >= column_count and sum(evidence.values()) >= _EVIDENCE_MIN
 
 
-def _stated_sums(cells: list[str]) -> list[_Sum]:
+def stated_sums(cells: list[str]) -> list[Sum]:
     """Returns the readings of the first numbers of a row that are not zero."""
     columns = [
         [
-            _Sum(column, separator, decimal.Decimal(number))
+            Sum(column, separator, decimal.Decimal(number))
             for separator, number in number_text.readings(cell).items()
             if float(number)
         ]
@@ -131,14 +137,16 @@ def _stated_sums(cells: list[str]) -> list[_Sum]:
     return [each for sums in list(filter(None, columns))[:_COLUMNS_MAX] for each in sums]
 
 
-def _nonzero_numbers(cells: Array, separator: str) -> Array:
-    """Returns the numbers of a column as floats, without the other cells. It is faster and more
+def numbers_of(cells: Array, separator: str) -> Array:
+    """Returns the numbers of a column as floats, and 0 for its other cells. It is faster and more
     lenient than `number_text.readings`: it does not check where the thousands separators are.
     """
     group = "," if separator == "." else "."
-    cells = pc.replace_substring_regex(cells, f"^\\+|[{group}{TYPED}\\s'’\u00a0\u202f\u2009]", "")
-    cells = pc.replace_substring(cells, ",", ".")
+    cells = pc.replace_substring(pc.replace_substring(cells, group, ""), ",", ".")
+    if not data_bytes(cells).translate(None, b"0123456789.-"):
+        with contextlib.suppress(pa.ArrowInvalid):
+            return cells.cast(pa.float64()).fill_null(0)
+    cells = pc.replace_substring_regex(cells, f"^\\+|[{TYPED}\\s'’\u00a0\u202f\u2009]", "")
     cells = pc.replace_substring_regex(cells, r"^[(−–]([\d.]+)\)?$|^([\d.]+)-$", r"-\1\2")
     is_number = pc.match_substring_regex(cells, r"^-?\d{0,99}\.?\d{1,99}(?:[eE][+-]?\d{1,2})?$")
-    numbers = cells.filter(is_number).cast(pa.float64())
-    return numbers.filter(pc.not_equal(numbers, 0))
+    return pc.if_else(is_number, cells, "0").cast(pa.float64()).fill_null(0)
