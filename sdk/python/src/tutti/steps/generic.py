@@ -82,7 +82,7 @@ def template(
     version: str = "default",
     **options: Unpack[StepOptions],
 ) -> Job[Any]:
-    """Describes a step that runs the jobs of a template. Call the result in a workflow, with the template's arguments.
+    """Describes a step that runs the steps of a template. Call the result in a workflow, with the template's arguments.
 
     Args:
         name: The ID of the template.
