@@ -69,6 +69,9 @@ def to_frame(table: Any) -> Any:
             frame.isetitem(position, frame.iloc[:, position].array.tz_convert(dt.timezone.utc))
         elif isinstance(dtype, pandas.CategoricalDtype):  # Its codes are read-only.
             frame.isetitem(position, frame.iloc[:, position].array.copy())
+    for positions in hints.get("by_rows", ()):
+        cells = frame.iloc[:, positions].to_numpy()
+        frame.isetitem(positions, sys.modules["numpy"].ascontiguousarray(cells))
     if "range" in hints:
         frame.columns = pandas.RangeIndex(*hints["range"], name=frame.columns.name)
     if "levels" in hints:
@@ -136,7 +139,8 @@ def _hints(frame: Any) -> dict[str, Any]:
 
     `objects`, `nan` and `utc` list the positions of columns: those of Python objects, those among
     them whose missing cells are NaN instead of None, and those with the UTC of the module datetime.
-    The index has the position -1. The other keys describe the axes.
+    The index has the position -1. `by_rows` has the result of `_groups_stored_by_rows`. The other
+    keys describe the axes.
     """
     dtypes, labels = dict(enumerate([frame.index.dtype, *frame.dtypes], -1)), frame.columns
     hints: dict[str, Any] = {
@@ -166,7 +170,26 @@ def _hints(frame: Any) -> dict[str, Any]:
         hints["freq"] = frame.index.freqstr
     if type(labels).__name__ == "RangeIndex":
         hints["range"] = [labels.start, labels.stop, labels.step]
+    if groups := _groups_stored_by_rows(frame):
+        hints["by_rows"] = groups
     return hints
+
+
+def _groups_stored_by_rows(frame: Any) -> list[list[int]]:
+    """The positions of each group of numeric columns that is stored row by row, as after `pivot`.
+
+    Arrow stores columns. NumPy adds numbers in the order of their memory, so another layout would
+    change the last digits of a sum.
+    """
+    return [
+        block.mgr_locs.as_array.tolist()
+        for block in getattr(getattr(frame, "_mgr", None), "blocks", ())
+        # The first axis of a block is that of the columns.
+        if type(cells := block.values) is sys.modules["numpy"].ndarray
+        and cells.dtype.kind in "iuf"
+        and min(cells.shape) > 1
+        and abs(cells.strides[0]) < abs(cells.strides[1])
+    ]
 
 
 def _convert(frame: Any) -> Any:
