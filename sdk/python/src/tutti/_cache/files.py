@@ -61,7 +61,7 @@ def is_on_node(path: str) -> bool:
     return not os.path.join(os.path.realpath(path), "").startswith(covered)
 
 
-def _files(pattern: str) -> Iterator[str]:
+def matching_files(pattern: str) -> Iterator[str]:
     for path in [pattern] if os.path.lexists(pattern) else glob.iglob(pattern, recursive=True):
         yield path
         yield from (
@@ -86,7 +86,7 @@ def describe_files(values: list[Any], is_listed: bool, function: str = "") -> st
             )
         is_recorded = root and not is_listed and is_below(os.path.abspath(pattern), root)
         for count, path in enumerate(
-            _files(pattern) if is_on_node(pattern) and not is_recorded else ()
+            matching_files(pattern) if is_on_node(pattern) and not is_recorded else ()
         ):
             if count >= _FILES_MAX:
                 raise Fatal(

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import inspect
 import json
+import pathlib
 from collections.abc import Mapping
 from typing import Any
 
@@ -25,6 +26,20 @@ def ignored_signals(options: Mapping[str, Any]) -> list[str]:
 
 def ignored_arguments(options: Mapping[str, Any]) -> list[Any]:
     return [entry for entry in _ignored_entries(options) if entry not in ignored_signals(options)]
+
+
+def exempt_files(options: Mapping[str, Any]) -> list[str]:
+    """The paths and the names of arguments whose files the user has put into the key, or has left
+    out on purpose. An empty `cache_files` leaves out all files.
+    """
+    option = options.get("cache_files")
+    listed = option if isinstance(option, (list, tuple)) else [option]
+    entries = [*(listed or ["/"]), *ignored_arguments(options)]
+    return [
+        entry.as_posix() if isinstance(entry, pathlib.PurePath) else str(entry)
+        for entry in entries
+        if entry is not None
+    ]
 
 
 def check_ignored_arguments(options: Mapping[str, Any], function: Any) -> None:

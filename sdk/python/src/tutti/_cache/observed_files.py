@@ -85,7 +85,7 @@ def current_record(function: str) -> str:
 
 
 @contextlib.contextmanager
-def _opened_files(paths: Iterable[str]) -> Iterator[set[str]]:
+def opened_files(paths: Iterable[str]) -> Iterator[set[str]]:
     """Fills the set with the files that any process opens, so it also sees native code."""
     import ctypes
 
@@ -126,7 +126,7 @@ class Recording:
     @contextlib.contextmanager
     def observing(self) -> Iterator[None]:
         before, Recording.current = _states([self._root]), self
-        with _opened_files(before) as opened, reporting_tests(), listening(self._note):
+        with opened_files(before) as opened, reporting_tests(), listening(self._note):
             yield
         Recording.current, after = None, _states([self._root])
         changed = {path for path in before | after if before.get(path) != after.get(path)}

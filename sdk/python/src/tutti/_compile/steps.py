@@ -28,6 +28,7 @@ from tutti._api.job import ProjectFile, Reference
 from tutti._cache.files import FILES_INPUT
 from tutti._cache.ignored import (
     check_ignored_arguments,
+    exempt_files,
     ignored_arguments,
     ignored_signals,
     with_cache_key,
@@ -399,6 +400,7 @@ class StepWriter:
                 "reread": node.reread,
                 "follows_seed": node.follows_seed,
                 "unkeyed_files": node.unkeyed_files,
+                "exempt_files": "cache" in step and exempt_files(node.options),
                 "no_skip": node.assumes_no_skip,
                 "unkeyed_clock": "cache" in step
                 and bool(

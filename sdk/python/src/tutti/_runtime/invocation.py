@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import sys
 from collections.abc import Callable
@@ -111,7 +112,8 @@ def call_function(
     if summaries and function is not identity:
         summaries.note_arguments(arguments)
     try:
-        result = _observe(function, arguments, plan)
+        with _checking_reads(function, arguments, plan):
+            result = _observe(function, arguments, plan)
     except SystemExit as request:
         if request.code not in (None, 0) or os.getpid() != pid:
             raise
@@ -128,6 +130,17 @@ def call_function(
     if summaries:
         summaries.note_result(result, outputs)
     return outputs
+
+
+def _checking_reads(
+    function: Callable[..., Any], arguments: dict[str, Any], plan: dict[str, Any]
+) -> contextlib.AbstractContextManager[None]:
+    """A step without a plan gets no check, because YAML has no `cache_files`."""
+    if not plan or "TUTTI_CACHE_KEY" not in os.environ:
+        return contextlib.nullcontext()
+    from tutti._cache.unkeyed_files import checking_reads
+
+    return checking_reads(function, arguments, plan.get("watch", {}).get("exempt_files", ()))
 
 
 def _observe(function: Callable[..., Any], arguments: dict[str, Any], plan: dict[str, Any]) -> Any:
