@@ -15,9 +15,10 @@ from importlib.machinery import PathFinder
 from types import ModuleType
 
 from tutti._api.workflow import DeclaredWorkflow
-from tutti._project.in_place import location_in_place, prepare_import, reporting_reads
+from tutti._project.in_place import bundle_root, location_in_place, prepare_import, reporting_reads
 from tutti._project.layout import find_root, import_directories
 from tutti._project.workspace import find_workspace, source_directory
+from tutti._trace.top_level_reads import watching_top_level
 from tutti._trace.variables import note_import_read, watching_variables
 from tutti._values import project_directory
 from tutti._values.names import module_of_file
@@ -57,7 +58,11 @@ def _import_file(path: str) -> ModuleType:
     sys.path[:0] = directories
     sys.dont_write_bytecode = True
     try:
-        with reporting_reads(), watching_variables(note_import_read):
+        with (
+            reporting_reads(),
+            watching_variables(note_import_read),
+            watching_top_level([bundle_root(path), *directories]),
+        ):
             return importlib.import_module(module_name)
     except ModuleNotFoundError as error:
         if project_directory.push:
