@@ -46,6 +46,13 @@ def test_the_bundle_has_the_repository_without_private_files(tmp_path):
     assert packed(tmp_path) == (public, [])
 
 
+def test_an_ignored_python_version_is_packed_if_git_tracks_it(tmp_path):
+    files = dict.fromkeys(["dags/a.py", ".python-version", "dbt/.python-version"], "")
+    write(tmp_path, files | {".gitignore": ".python-version"})
+    track(tmp_path, ".python-version")
+    assert packed(tmp_path) == ({"dags/a.py", ".python-version"}, [])
+
+
 UNTRACKED = [
     "credentials.json",
     "data/customers.csv",

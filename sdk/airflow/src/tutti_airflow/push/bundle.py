@@ -191,6 +191,9 @@ class Contents:
             listings, untracked = list(self._listings.values()), self._entries_beside_dags()
         else:
             listed = self._list_repository()
+            # Many a .gitignore names this file, which tasks that start uv or pyenv still need.
+            pins = [file for file in listed.git_ignored if Path(file).name == ".python-version"]
+            listed.included = [*listed.included, *pins]
             kept = {*listed.chosen, *self._files_of_airflow()}
             untracked = {
                 file
