@@ -97,6 +97,23 @@ with DAG("ended", end_date=datetime.datetime(2021, 1, 1), **past):
     for number, target in enumerate(["empty", "stored", "unpushed", "{{ params.target }}"]):
         TriggerDagRunOperator(task_id=f"call_{number}", trigger_dag_id=target)
 """
+DEFAULTS = """
+def notify():
+    try:
+        return BaseHook.get_connection("first")
+    except Exception:
+        return BaseHook.get_connection("second")
+
+with DAG("defaults"):
+    @task
+    def load():
+        os.getenv("STAGE", "dev"), os.environ.get("REGION", "eu"), os.getenv("DECLARED", "a")
+        return "DRY_RUN" in os.environ, os.environ["TOKEN"], notify()
+
+    load()
+    BashOperator(task_id="a", bash_command="OWN=1; echo ${BUCKET:-test} $OWN $UNSET")
+    BashOperator(task_id="b", bash_command="echo $PASSED", env={"PASSED": "1"})
+"""
 IN_HOME = """
 import sys
 sys.path.append("{home}/scripts")
@@ -158,6 +175,27 @@ def test_the_check_finds_what_only_the_push_has_and_what_tasks_will_miss(node, t
     ]
     assert len(needs["warnings"]) == len(names), needs["warnings"]
     assert [name for name in names if name not in " ".join(needs["warnings"])] == []
+
+
+def test_the_variables_that_tasks_replace_with_a_default_are_named(node, tmp_path):
+    folder = make_folder(tmp_path, settings="env.DECLARED = 'b'", defaults=DEFAULTS)
+    missing = ["BUCKET", "DRY_RUN", "STAGE", "TOKEN"]
+    shell = dict.fromkeys([*missing, "DECLARED", "OWN", "PASSED"], "x")
+    checked = tutti(node, "airflow", "check", folder, "-o", "text", **shell).stdout
+    for text in (checked, tutti(node, "push", folder, **shell).stderr):
+        assert sorted(re.findall(r"reads the environment variable (\w+)", text)) == missing
+    assert "because [env] does not set them: REGION\n" in checked
+    assert re.findall(r'the connection "(\w+)"', checked) == ["first"]
+    assert "not kept" not in checked
+
+
+def test_files_with_the_same_error_get_one_traceback_and_one_remedy(node, tmp_path):
+    same = {name: f"DAG('{name}', schedule_interval=None)" for name in "ab"}
+    folder = make_folder(tmp_path, **same, c="DAG('c', concurrency=1)")
+    checked = tutti(node, "airflow", "check", folder, "-o", "text", code=4).stdout
+    for text in (checked, tutti(node, "push", folder, code=4).stderr):
+        assert (text.count("Traceback"), text.count("ruff check")) == (2, 2)
+        assert re.search(r"line 5 has the same error as \S*a.py: TypeError: .*_interval'", text)
 
 
 def test_the_check_finds_in_a_mapped_task_what_it_finds_in_a_plain_one(node, tmp_path):

@@ -13,6 +13,8 @@ RETRIES_MAX = 99
 class Findings:
     errors: list[str] = field(default_factory=list)  # Each one prevents the push.
     warnings: list[str] = field(default_factory=list)
+    # The environment variables that the code of the tasks reads with a default.
+    optional_variables: list[str] = field(default_factory=list)
 
 
 # Looks at one of Airflow's DAG objects, in the process that has parsed its file.

@@ -27,6 +27,7 @@ from tutti_airflow.push import packages
 from tutti_airflow.push.compiler import Compilation
 from tutti_airflow.push.folder import SETTINGS_FILE, Folder
 from tutti_airflow.push.rehearsal import rehearse
+from tutti_airflow.push.repeated_errors import RepeatedErrors
 from tutti_airflow.push.steps import PLATFORM_RETRIES
 
 
@@ -113,7 +114,15 @@ def _task_environment(compilation: Compilation) -> dict[str, Any]:
     }
 
 
-def _environment_lines(tasks: dict[str, Any], unset_variables: list[str]) -> Iterator[str]:
+def _defaulted_variables(compilation: Compilation) -> list[str]:
+    """Returns the variables for which the code uses its default, unless a warning names them."""
+    names = set(compilation.unset_variables) - set(compilation.unset_without_default)
+    names.update(name for one in compilation.parsed for name in one.findings.optional_variables)
+    variables = compilation.variables
+    return variables.undeclared(names - set(variables.only_local(names)))
+
+
+def _environment_lines(tasks: dict[str, Any], compilation: Compilation) -> Iterator[str]:
     yield (
         f"Tasks run with Airflow {tasks['airflow']} and the packages of {tasks['packages']}"
         if tasks["packages_checked"]
@@ -121,31 +130,31 @@ def _environment_lines(tasks: dict[str, Any], unset_variables: list[str]) -> Ite
     )
     if not tasks["airflow2"]:
         yield "Schedules and dates follow Airflow 3. For code from Airflow 2, set airflow2 = true"
-    yield (
-        f"Tasks keep their files in {tasks['home']}"
-        if tasks["home"]
-        else 'Files that tasks write into the repository are not kept. To keep them, set home = "/srv/airflow"'
-    )
+    if tasks["home"]:
+        yield f"Tasks keep their files in {tasks['home']}"
     if tasks["platform_retries"]:
         yield (
             f"A task whose node is lost runs again up to {tasks['platform_retries']} times, even with retries=0. "
             "To prevent that, set platform_retries = 0"
         )
-    if unset_variables:
-        yield f"The files read environment variables that [env] does not set: {', '.join(unset_variables)}"
+    if names := compilation.unset_without_default:
+        yield f"The files read environment variables that [env] does not set: {', '.join(names)}"
+    if names := _defaulted_variables(compilation):
+        yield f"The code uses its defaults for these environment variables, because [env] does not set them: {', '.join(names)}"
     yield f"The settings are in {SETTINGS_FILE}, beside the DAG folder"
 
 
 def _print_report(report: dict[str, Any], compilation: Compilation, output: TextIO) -> None:
-    dags = report["dags"]
+    dags, repeated = report["dags"], RepeatedErrors()
     for entry in dags:
         print(
             f"{'OK' if entry['runs'] else 'REJECTED':8}  {entry['dag_id'] or '-'}  ({entry['file']})",
             file=output,
         )
-        output.write(textwrap.indent(_retries_line(entry["retries"]) + _lines(entry), " " * 10))
+        lines = _lines(entry | {"errors": repeated.shortened(entry["file"], entry["errors"])})
+        output.write(textwrap.indent(_retries_line(entry["retries"]) + lines, " " * 10))
     print(
-        *_environment_lines(report["task_environment"], compilation.unset_without_default),
+        *_environment_lines(report["task_environment"], compilation),
         sep="\n",
         file=output,
     )

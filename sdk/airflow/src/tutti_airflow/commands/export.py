@@ -18,6 +18,7 @@ from tutti_airflow.push import packages
 from tutti_airflow.push.compiler import Compilation
 from tutti_airflow.push.definition import state_workflow
 from tutti_airflow.push.folder import Folder
+from tutti_airflow.push.repeated_errors import RepeatedErrors
 
 
 def _print_findings(compilation: Compilation) -> None:
@@ -25,9 +26,11 @@ def _print_findings(compilation: Compilation) -> None:
         (str(compilation.folder.dags), None, compilation.findings),
         *((one.file, one.dag_id, one.findings) for one in compilation.parsed),
     ]
+    repeated = RepeatedErrors()
     for file, dag_id, findings in sources:
+        errors = repeated.shortened(file, findings.errors)
         subject = f'DAG "{dag_id}": ' if dag_id else ""
-        for level, messages in (("warning", findings.warnings), ("error", findings.errors)):
+        for level, messages in (("warning", findings.warnings), ("error", errors)):
             for message in dict.fromkeys(messages):
                 print(f"{os.path.relpath(file)}: {level}: {subject}{message}", file=sys.stderr)
 

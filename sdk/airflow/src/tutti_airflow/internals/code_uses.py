@@ -33,6 +33,7 @@ _DEPTH_MAX = 6
 _NONE = ast.Constant(None)
 # The code and the commands of such an operator have the modules and files of another environment.
 _RUNS_ELSEWHERE = re.compile(r"Virtualenv|ExternalPython|Docker|Kubernetes|Pod|SSH|Ecs")
+_OF_THE_NODE = ("module", "environment", "optional_environment", "command_environment", "home")
 _DATABASE_NAMES = ("create_session", "provide_session", "get_task_instance", "get_task_instances")
 # An expression for a task instance or a DAG run.
 _RUN_OBJECT = re.compile(r"\b(ti|task_instance|dag_run)('[])])?$")
@@ -56,7 +57,9 @@ def uses_of(dag: Any, is_own: Callable[[str], bool]) -> Iterator[Use]:
             if isinstance(text, str)
             for kind, name in (*_in_template(templates, text, template_keys), *_in_string(text))
         ]
-        found += [Use(*one, place) for one in _connections_in(arguments)]
+        found += [
+            Use(*one, place) for one in (*_connections_in(arguments), *_in_command(arguments))
+        ]
         found += [
             Use(*one, place)
             for value in _leaves(_mapped_arguments(task))
@@ -67,11 +70,7 @@ def uses_of(dag: Any, is_own: Callable[[str], bool]) -> Iterator[Use]:
         own_keys = {key: kind for key, kind in keys.items() if key not in passed}
         found += _in_functions([operator, list(arguments.values())], own_keys, is_own)
         is_elsewhere = _RUNS_ELSEWHERE.search(" ".join(base.__name__ for base in operator.__mro__))
-        yield from (
-            use
-            for use in found
-            if not (is_elsewhere and use.kind in ("module", "environment", "home"))
-        )
+        yield from (use for use in found if not (is_elsewhere and use.kind in _OF_THE_NODE))
 
 
 def _arguments_of(task: Any) -> dict[str, Any]:
@@ -113,6 +112,14 @@ def _connections_in(attributes: dict[str, Any]) -> Iterator[_Found]:
     for name, value in attributes.items():
         if name.endswith("conn_id") and isinstance(value, str) and value and "{" not in value:
             yield "connection", value
+
+
+def _in_command(arguments: dict[str, Any]) -> Iterator[_Found]:
+    """Yields the variables that a Bash command expands, unless the command or its task sets them."""
+    if isinstance(command := arguments.get("bash_command"), str):
+        own = {*re.findall(r"(\w+)=", command), *re.findall(r"\w+", str(arguments.get("env")))}
+        names = re.findall(r"\$\{?([A-Z]\w*)", command)
+        yield from (("command_environment", name) for name in names if name not in own)
 
 
 def _in_object(value: Any) -> Iterator[_Found]:
@@ -243,6 +250,16 @@ def _in_definition(
         and re.search("Import|ModuleNot", " ".join(map(ast.unparse, node.handlers)))
         for inner in ast.walk(node)
     }
+    # The code falls back to these if it cannot use another connection.
+    fallbacks = {
+        inner
+        for node in walked
+        if isinstance(node, ast.Try)
+        and re.search("Hook|get_connection", " ".join(map(ast.unparse, node.body)))
+        for handler in node.handlers
+        if not isinstance(handler.body[-1], ast.Raise)
+        for inner in ast.walk(handler)
+    }
     changes_path = "sys.path" in ast.unparse(function)
     for node in walked:
         if isinstance(node, ast.Assign) and ast.unparse(node.value).endswith(
@@ -253,7 +270,8 @@ def _in_definition(
         found += [
             (node.lineno, kind, name)
             for kind, name in _in_node(node, contexts)
-            if kind != "module" or not (changes_path or node in guarded)
+            if not (kind == "module" and (changes_path or node in guarded))
+            and not (kind == "connection" and node in fallbacks)
         ]
     return sorted(found)
 
@@ -271,6 +289,9 @@ def _in_node(node: ast.AST, contexts: set[str]) -> Iterator[_Found]:
                 yield "key", key
             elif ast.unparse(owner).endswith("environ"):
                 yield "environment", key
+        case ast.Compare(left=ast.Constant(value=str(key)), comparators=[owner]):
+            if ast.unparse(owner).endswith("environ"):
+                yield "optional_environment", key
         case ast.Attribute(value=owner, attr=name) if name in REMOVED_ATTRIBUTES:
             if run_object := _RUN_OBJECT.search(ast.unparse(owner)):
                 yield "removed_key", f"{run_object[1]}.{name}"
@@ -300,7 +321,7 @@ def _in_call(call: ast.Call, contexts: set[str]) -> Iterator[_Found]:
     if function == "get" and owner in contexts:
         yield "key", key
     elif function == "getenv" or (function == "get" and owner.endswith("environ")):
-        yield from [] if has_default else [("environment", key)]
+        yield "optional_environment" if has_default else "environment", key
     elif owner == "Variable" and function == "get" and not has_default:
         yield "Variable", key
     elif owner == "Variable" and function in ("set", "setdefault"):

@@ -133,7 +133,7 @@ def fill_caches() -> None:
         DagSerialization.serialize_dag(dag)
 
 
-def parse(file: str, values: ParseValues, inspect: Inspection | None) -> Iterator[Parsed]:
+def parse(file: str, values: ParseValues, inspect: Inspection) -> Iterator[Parsed]:
     """Imports a DAG file, and yields one result for each DAG. Each also has the findings of the
     file as a whole. A file with findings but no DAG yields one result without a DAG.
     """
@@ -167,8 +167,7 @@ def parse(file: str, values: ParseValues, inspect: Inspection | None) -> Iterato
         )
     for dag in dags:
         findings = Findings(list(of_file.errors), list(of_file.warnings))
-        if inspect:
-            inspect(dag, findings)
+        inspect(dag, findings)
         yield Parsed(file, dag.dag_id, findings, _describe_dag(dag, findings))
 
 

@@ -40,6 +40,7 @@ from tutti_airflow.push.parse_values import ParseValues
 from tutti_airflow.push.removed_dags import warnings_about_removed_dags
 from tutti_airflow.push.steps import Json
 from tutti_airflow.push.task_environment import TaskEnvironment
+from tutti_airflow.push.task_needs import TaskNeeds
 from tutti_airflow.server import Server
 from tutti_airflow.spec import DagSpec, FolderSpec
 
@@ -226,7 +227,9 @@ class Compilation:
         """Imports Airflow, and parses each file in a child process. Returns the DAGs to push, and
         what each file has imported and read.
         """
-        parser = start_parser(self.folder, self._values, self.findings)
+        needs = TaskNeeds(self.folder, self._values)
+        inspect = functools.partial(needs.inspect_variables, self.variables)
+        parser = start_parser(self.folder, self._values, self.findings, inspect)
         if not path.is_dir():
             return parser.dags_in([str(path)]), parser.files
         # In a project, the patterns of its project file have selected the candidates.

@@ -63,7 +63,7 @@ def loaded_modules() -> dict[str, str]:
 
 
 def start_parser(
-    folder: Folder, values: ParseValues, findings: Findings, inspect: Inspection | None = None
+    folder: Folder, values: ParseValues, findings: Findings, inspect: Inspection
 ) -> Parser:
     """Imports Airflow for the folder, which a process can do once. `findings` gets those about its
     plugins. `inspect` is called with each of Airflow's DAG objects, and can add findings.
@@ -74,7 +74,7 @@ def start_parser(
     # Collecting garbage would only slow down Airflow's import. Freezing keeps the forked
     # children from scanning its objects.
     gc.disable()
-    from tutti_airflow.internals import context_keys, describe
+    from tutti_airflow.internals import code_uses, context_keys, describe  # noqa: F401 - Each child needs code_uses.
 
     gc.freeze()
     gc.enable()

@@ -87,7 +87,10 @@ class TaskEnvironment:
             name
             for name in set(names) - self._declared
             if not (
-                reason_to_skip(name) or _WITHOUT_EFFECT.fullmatch(name) or name in _OF_THE_PROCESS
+                reason_to_skip(name)
+                or _WITHOUT_EFFECT.fullmatch(name)
+                or name in _OF_THE_PROCESS
+                or name.startswith("AIRFLOW_CTX_")  # Airflow sets these for each task.
             )
         )
 

@@ -1,11 +1,13 @@
 """Turns what the code of a DAG's tasks uses into warnings about what those tasks will not find.
 
-It runs in the check's second parse (`rehearsal`), where the modules, the environment variables and
-the files are those of a task. The code may never reach a use, so nothing here rejects a DAG.
+`inspect` runs in the check's second parse (`rehearsal`), where the modules, the environment variables
+and the files are those of a task. `inspect_variables` runs in the first parse, which a push has too,
+and which sees the user's shell. The code may never reach a use, so nothing here rejects a DAG.
 """
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import importlib.util
 import os
@@ -14,6 +16,7 @@ from typing import Any
 from tutti_airflow.model import Findings, Use
 from tutti_airflow.push.folder import SETTINGS_FILE, Folder
 from tutti_airflow.push.parse_values import CONNECTION, VARIABLE, ParseValues
+from tutti_airflow.push.task_environment import TaskEnvironment
 
 _SET_AIRFLOW_2 = f"Set airflow2 = true in {SETTINGS_FILE}"
 # What follows the place of a use, by its kind.
@@ -67,6 +70,24 @@ class TaskNeeds:
             if subject not in named and self._is_missing(use, written):
                 named.add(subject)
                 findings.warnings.append(f"{use.place} {_MESSAGES[use.kind].format(name=use.name)}")
+
+    def inspect_variables(self, variables: TaskEnvironment, dag: Any, findings: Findings) -> None:
+        """Warns of the variables that the tasks read, and that only the user's shell or `.env` sets.
+        With a default, such a task would succeed with another value than the user expects.
+        """
+        from tutti_airflow.internals.code_uses import uses_of
+
+        uses: dict[str, Use] = {}
+        with contextlib.suppress(Exception):  # `inspect` reports it.
+            for use in uses_of(dag, self._folder.is_own):
+                if use.kind.endswith("environment") and use.name not in self._declared:
+                    uses.setdefault(use.name, use)
+        for name in variables.only_local(uses):
+            place = uses[name].place.removeprefix(f"{self._folder.home}/")
+            findings.warnings.append(f"{place} {_MESSAGES['environment'].format(name=name)}")
+        findings.optional_variables += [
+            name for name, use in uses.items() if use.kind == "optional_environment"
+        ]
 
     def _is_missing(self, use: Use, written_variables: set[str]) -> bool:
         if use.kind in ("removed_key", "date_key", "pull_from_any"):
