@@ -88,6 +88,10 @@ def test_the_command_names_the_value_in_which_a_run_differs_from_plain_code(node
             "INI['app']['limit']",
         ),
         ("READ = load(OUT / 'settings.json')  # here\nALL = {'limit': 1, **READ}", "ALL['limit']"),
+        ("import datetime\nLIMIT = f'{datetime.datetime.now():%H%M}.csv'  # here", "LIMIT"),
+        ("from time import strftime\nLIMIT = strftime('%Y')  # here", "LIMIT"),
+        ("import time\ndef stamp(): return time.time()  # here\nLIMIT = stamp()", "LIMIT"),
+        ("import pandas\nNOW = pandas.Timestamp.now()  # here\nLIMIT = NOW.year", "LIMIT"),
         ("class Settings:\n    limit = load(OUT / 'limit.json')  # here", "Settings.limit"),
         ("NAMES = sorted(path.name for path in OUT.glob('*.json'))  # here", "NAMES"),
         (
@@ -122,6 +126,7 @@ def test_a_url_is_named(flow, tmp_path):
         "LIMIT, _ = 1, 2\nUNUSED = load(OUT / 'limit.json')",
         "OTHER = load(OUT / 'limit.json')\ndef own(): return load('own.json')\nLIMIT = own()",
         "OTHER = load(OUT / 'limit.json')\n@tutti.step\ndef use(): return OTHER\nLIMIT = 1",
+        "import time\nSTARTED = time.time()\nLIMIT = time.strftime('%Y', time.gmtime(0))",
         "LIMIT = (OUT / 'written').write_text('1')",
         "import zoneinfo\nLIMIT = zoneinfo.ZoneInfo.no_cache('Asia/Tokyo').key",
         "import importlib, mimetypes\nLIMIT = importlib.reload(mimetypes).guess_type('a.csv')[0]",

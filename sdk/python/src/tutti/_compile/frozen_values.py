@@ -27,7 +27,6 @@ from tutti._runtime.in_place import is_in_place
 from tutti._trace.accesses import definition_of
 from tutti._trace.frames import function_location
 from tutti._trace.shared import Outside
-from tutti._trace.top_level_reads import top_level_reads
 from tutti._trace.variables import ALL, supplied
 from tutti._values import project_directory
 from tutti.errors import DefinitionError
@@ -163,8 +162,7 @@ def frozen_notices(function: Any, outside: Outside | None, definition: Any) -> I
             f"{location}: this {action}. That happens only at the push, so every run gets the same result. "
             "Move it into a step, unless that is intended"
         )
-    if top_level_reads:
-        yield from _top_level_notices(function, outside)
+    yield from _top_level_notices(function, outside)
     # Each environment gets its own push, so TUTTI_ENV is meant to be read there.
     names = _frozen_variables(function, outside, definition) - {"TUTTI_ENV"}
     if names:

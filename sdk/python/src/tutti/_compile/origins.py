@@ -23,6 +23,8 @@ from typing import Any
 from tutti._api.configurable import Configurable
 from tutti._compile.loop_analysis import bound_names, read_names
 from tutti._trace.accesses import definition_of, header_of
+from tutti._trace.clock import is_clock_call
+from tutti._trace.frames import format_location
 from tutti._trace.ownership import is_own_module
 from tutti._trace.source import source_of
 from tutti._trace.top_level_reads import Read, top_level_reads
@@ -137,6 +139,7 @@ class Search:
         self.reads: list[set[str]] = []  # The variables that each line has read.
         self.outside_reads: set[Read] = set()
         self._is_broad = is_broad
+        self._is_at_top_level = False  # Whether the visited code has run during an import.
         self._seen: set[tuple[str, str, str | None, bool]] = set()
 
     def visit(self, node: ast.AST, namespace: Namespace, key: str | None = None) -> None:
@@ -167,6 +170,14 @@ class Search:
                 for line, read in top_level_reads.get(namespace.get("__file__", ""), {}).items()
                 for found in nodes
                 if isinstance(found, ast.Call) and found.lineno <= line <= (found.end_lineno or 0)
+            )
+            # No audit event reports the clock, so its calls are found in the source.
+            self.outside_reads.update(
+                Read(format_location(namespace["__file__"], found.lineno), "reads the clock")
+                for found in nodes
+                if self._is_at_top_level
+                and isinstance(found, ast.Call)
+                and is_clock_call(found, namespace)
             )
             parents = {child: parent for parent in nodes for child in ast.iter_child_nodes(parent)}
             for found in nodes:
@@ -238,6 +249,8 @@ class Search:
             if isinstance(node, ast.ImportFrom):
                 self._follow_import(node, name, namespace, key, is_called)
                 continue
+            was_at_top_level = self._is_at_top_level
+            self._is_at_top_level |= not isinstance(node, (*_FUNCTIONS, ast.Module))
             # A step evaluates its defaults again.
             for part in (
                 node.decorator_list
@@ -245,6 +258,7 @@ class Search:
                 else [node]
             ):
                 self.visit(part, namespace, key)
+            self._is_at_top_level = was_at_top_level
             bodies = (
                 [
                     part

@@ -9,7 +9,8 @@ import ast
 import datetime as dt
 import inspect
 import sys
-from collections.abc import Callable, Container
+from collections.abc import Callable, Container, Mapping
+from types import ModuleType
 from typing import Any
 
 from tutti._trace.accesses import definition_of
@@ -50,6 +51,23 @@ def clock_default(function: Callable[..., Any], passed: Container[str] = ()) -> 
             ):
                 return format_location(code.co_filename, part.lineno)
     return ""
+
+
+def is_clock_call(node: ast.Call, namespace: Mapping[str, Any]) -> bool:
+    """Whether this is a call such as `date.today()` or `time.time()`, with these globals."""
+    root, *attributes = ast.unparse(node.func).split(".")
+    function = namespace.get(root)
+    for attribute in attributes:
+        is_static = isinstance(function, (type, ModuleType))
+        function = getattr(function, attribute, None) if is_static else None
+    if not inspect.isroutine(function):
+        return False
+    module, name = getattr(function, "__module__", None) or "", function.__name__
+    if name in CLOCK_METHODS:
+        return module.partition(".")[0] != "tutti"  # `tutti.now` has the time of a run.
+    return f"{module}:{name}" == "time:time" or CLOCK_FUNCTIONS.get(f"{module}:{name}") == len(
+        node.args
+    )
 
 
 def check_clock(tracer: Tracer, function: Any, name: str, args: tuple[Any, ...]) -> None:
