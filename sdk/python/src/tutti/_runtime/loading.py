@@ -116,7 +116,7 @@ def checked_variables(plan: dict[str, Any]) -> Iterator[None]:
             )
 
 
-def explain_missing_module(error: Exception) -> None:
+def explain_missing_module(error: Exception, is_python_workflow: bool) -> None:
     if type(error) is ModuleNotFoundError and error.name and "." not in error.name:
         if is_in_place():
             error.msg += f". The step runs with {sys.executable}; install it there"
@@ -136,6 +136,8 @@ def explain_missing_module(error: Exception) -> None:
             error.msg += f". The step runs with {sys.executable}; install it there, or lock the project's dependencies with `uv lock`"
         if "tutti_airflow" in sys.modules:
             error.msg += ". If it is your own module beside the DAG folder, run `git add` on it, and push again"
+        elif not is_python_workflow:
+            error.msg += ". To use another Python, set `interpreter`"
         elif not is_locked and not installs_requirements:
             error.msg += (
                 ". Set edition=2 on the workflow to give steps requirements.txt and the local modules that the push has imported, and, "

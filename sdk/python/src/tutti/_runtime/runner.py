@@ -153,7 +153,7 @@ def _run_step(params: dict[str, Any]) -> None:
             write_outputs(kept, {"keep_outputs": True})
             summaries.report(has_failed=True)
         explain_missing_file(error)
-        explain_missing_module(error)
+        explain_missing_module(error, is_python_workflow=bool(plan))
         if "retry_on" in plan:
             limit_retries(error, plan["retry_on"])
         raise
