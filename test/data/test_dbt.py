@@ -1,12 +1,16 @@
 """Dbt steps, with the real dbt on DuckDB and PostgreSQL."""
 
 import json
+import os
+import re
 import shutil
 import subprocess
+import sys
 
+import duckdb
 import pytest
 import yaml
-from harness import PATIENCE, ROOT, eventually
+from harness import BIN, PATIENCE, ROOT, eventually
 from host_harness import Host
 
 DBT = ROOT / "build/dbt/bin/dbt"
@@ -48,9 +52,11 @@ def test_the_example_runs_from_a_bundle(node, project):
         (ROOT / "examples/dbt.yaml")
         .read_text()
         .replace("dbt: {project", f"dbt: {{program: {DBT}, project")
+        .replace("  owner: ana\n", "  owner: ana\n  fail_on_warning: true\n")
     )
     (project.parent / "dbt.yaml").write_text(example)
-    node.tutti("run", project.parent / "dbt.yaml")
+    summary = node.tutti("run", project.parent / "dbt.yaml").stdout
+    assert "dbt has written shop.duckdb only in a temporary copy" in summary
     step = "/workflows/dbt-example/instances/latest/runs/1/steps/marts"
     outputs = node.get(f"{step}/outputs")["outputs"]
     assert [outputs[name] for name in ("passed", "failed", "skipped", "failed_nodes")] == [
@@ -81,6 +87,72 @@ def test_the_example_runs_from_a_bundle(node, project):
         "dbt results.md",
         "run_results.json",
     }
+
+
+def test_the_first_example_of_the_guide_builds_into_the_users_database(project, tmp_path):
+    guide = (ROOT / "docs/integrations/dbt.md").read_text()
+    workflow, command = re.findall(r"```\w+\n(.*?)```", guide, re.DOTALL)[:2]
+    (project / "marts.yaml").write_text(workflow)
+    done = subprocess.run(
+        [BIN / "tutti", *command.split()[1:]],
+        cwd=project,
+        env=os.environ
+        | {
+            "PATH": f"{DBT.parent}:{os.environ['PATH']}",
+            "TUTTI_PYTHON": sys.executable,
+            "XDG_STATE_HOME": str(tmp_path),
+        },
+        capture_output=True,
+        text=True,
+        timeout=3 * PATIENCE,
+        check=False,
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert "temporary copy" not in done.stdout + done.stderr
+    with duckdb.connect(project / "shop.duckdb") as database:
+        assert database.sql("from revenue").fetchall()
+
+
+def run_script_as_dbt(project, script, variable):
+    """Runs a step whose project is in the directory that the environment variable names."""
+    (work := project.parent / "work").mkdir()
+    program = project.parent / "script"
+    program.write_text(f"#!/bin/sh\n{script}\n")
+    program.chmod(0o755)
+    settings = {"project": str(project), "command": "build", "program": str(program)}
+    host = Host(work, "tutti._data.dbt.step:main", {"dbt": settings}, env={variable: str(project)})
+    outcome = host.run()
+    assert outcome.code == 0, outcome.log
+    return outcome
+
+
+@pytest.mark.parametrize(
+    ("script", "lost"),
+    [
+        ("echo rows >> shop.duckdb", ["shop.duckdb"]),
+        ("touch ../new.duckdb", ["../new.duckdb"]),
+        ("mkdir out; touch out/revenue.parquet", ["out/revenue.parquet"]),
+        ("cat shop.duckdb; mkdir __pycache__; touch .user.yml __pycache__/plugin.pyc", []),
+    ],
+)
+def test_a_warning_names_what_dbt_writes_into_the_copy(project, script, lost):
+    (project / "shop.duckdb").touch()
+    (project / "packages.yml").touch()
+    script = f'if [ "$1" = deps ]; then touch package-lock.yml; else {script}; fi'
+    warnings = run_script_as_dbt(project, script, "TUTTI_BUNDLE").outputs.get("tutti_warnings", [])
+    assert [re.search("has written (.*) only", text)[1] for text in warnings] == lost
+
+
+@pytest.mark.parametrize(
+    ("variable", "commands"), [("TUTTI_PROJECT_DIR", ["deps", "build"]), ("OTHER", ["build"])]
+)
+def test_a_project_gets_its_packages_in_place_but_not_if_it_is_installed_on_the_node(
+    project, variable, commands
+):
+    (project / "packages.yml").touch()
+    outcome = run_script_as_dbt(project, "echo $1 >> calls", variable)
+    assert (project / "calls").read_text().split() == commands
+    assert "tutti_warnings" not in outcome.outputs
 
 
 def test_a_failure_names_the_model_and_its_error(project, tmp_path):

@@ -1,4 +1,8 @@
-"""Finds or fetches the directory of a dbt project."""
+"""Finds or fetches the directory of a dbt project.
+
+A project from a repository or a bundle gets a temporary copy, where `dbt deps` can write. A relative
+path in its profile then leads into that copy, so the step reports what dbt has written there.
+"""
 
 from __future__ import annotations
 
@@ -12,11 +16,20 @@ from typing import Any
 
 from tutti._data.errors import DataError
 from tutti._data.programs import exit_text, find_path, find_program, run_program
+from tutti._files.changes import listed
+from tutti._runtime.run_warnings import warn
+from tutti._values import project_directory
+from tutti._values.store import file_states
+
+# The copy is one level below this directory, so that `../shop.duckdb` is also inside it.
+_COPY_PARENT = "copy"
+# Such as dbt's `.user.yml`, a wrapper's `.venv`, and the bytecode of a plugin.
+_TOOL_FILE = re.compile(r"/(\.|__pycache__/)")
 
 
 def prepare_project(settings: Mapping[str, Any], scratch: str) -> str:
-    """A project from a repository or a bundle is placed in `scratch`, where `dbt deps` can write."""
-    copy = os.path.join(scratch, "source")
+    """Returns the project's directory. A copy is placed in `scratch`."""
+    copy = os.path.join(scratch, _COPY_PARENT, "source")
     if "git_repo" in settings:
         _clone(settings, copy)
         project = os.path.normpath(os.path.join(copy, settings["project"].lstrip("/")))
@@ -39,10 +52,36 @@ def is_inside(path: str, directory: str) -> bool:
     return os.path.commonpath([path, os.path.abspath(directory)]) == os.path.abspath(directory)
 
 
-def needs_packages(project: str) -> bool:
-    return any(
-        os.path.exists(os.path.join(project, name)) for name in ("packages.yml", "dependencies.yml")
-    ) and not os.path.exists(os.path.join(project, "dbt_packages"))
+def needs_packages(project: str, scratch: str) -> bool:
+    """Whether the step has to run `dbt deps`. It leaves a project alone that is installed on the node."""
+    own_directories = filter(None, (scratch, project_directory.of_step()))
+    names = os.listdir(project) if any(is_inside(project, own) for own in own_directories) else []
+    return "dbt_packages" not in names and ("packages.yml" in names or "dependencies.yml" in names)
+
+
+def files_of_copy(scratch: str) -> dict[str, tuple[int, int]]:
+    """The size and modification time of each file, by path. Empty if the project was not copied."""
+    return file_states(os.path.join(scratch, _COPY_PARENT))
+
+
+def warn_about_lost_files(
+    settings: Mapping[str, Any], project: str, scratch: str, before: Mapping[str, tuple[int, int]]
+) -> None:
+    """Names the files that dbt has written into the copy since `files_of_copy` returned `before`."""
+    written = [
+        os.path.relpath(path, project)
+        for path, state in files_of_copy(scratch).items()
+        if before.get(path) != state and not _TOOL_FILE.search(path.removeprefix(scratch))
+    ]
+    if not written:
+        return
+    hint = "" if "git_repo" in settings else f". {project_directory.IN_PLACE_HINT}"
+    # A throwaway database may be intended, as in CI. This reason never fails a step.
+    warn(
+        "files_overwritten",
+        f"dbt has written {listed(written)} only in a temporary copy of the project, which is deleted with the "
+        f"step. To keep the result, use an absolute path in profiles.yml or in the model{hint}",
+    )
 
 
 def variables_text(project: str) -> str:

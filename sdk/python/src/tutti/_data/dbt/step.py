@@ -23,7 +23,7 @@ from tutti._data.dbt.lineage import lineage_of, unselected_count
 from tutti._data.dbt.partitions import ModelPartitions
 from tutti._data.dbt.program import Dbt
 from tutti._data.dbt.progress import Json
-from tutti._data.dbt.project import is_inside, needs_packages
+from tutti._data.dbt.project import files_of_copy, needs_packages, warn_about_lost_files
 from tutti._data.errors import DataError
 from tutti._data.programs import attach
 
@@ -44,12 +44,9 @@ def main(params: dict[str, Any]) -> None:
     with tempfile.TemporaryDirectory(prefix="tutti-dbt-", ignore_cleanup_errors=True) as scratch:
         dbt = Dbt(settings, scratch)
         earlier = progress.load(restart) if resumes else {}
-        if (
-            is_inside(dbt.project, scratch)
-            and needs_packages(dbt.project)
-            and (code := dbt.run("deps"))
-        ):
+        if needs_packages(dbt.project, scratch) and (code := dbt.run("deps")):
             raise dbt.failure(code)
+        files_before = files_of_copy(scratch)
         if "connection" not in settings and settings["command"] != arguments.OPERATION:
             dbt.locate_database()
         if partitions := ModelPartitions(settings):
@@ -80,6 +77,8 @@ def main(params: dict[str, Any]) -> None:
                         os.path.join(dbt.target_path, "run_results.json")
                     )["results"]
                     code = 1
+            if code == 0:
+                warn_about_lost_files(settings, dbt.project, scratch, files_before)
         finally:
             nodes = _publish(
                 dbt,
