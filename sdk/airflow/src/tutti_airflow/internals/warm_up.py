@@ -10,15 +10,18 @@ import functools
 import importlib
 import os
 import weakref
+from collections.abc import Mapping
 
 from airflow import settings
 from airflow.sdk import DAG, plugins_manager, task
 from airflow.sdk.definitions._internal.contextmanager import DagContext
 from airflow.sdk.execution_time import task_runner
 from airflow.sdk.listener import get_listener_manager
+from airflow.utils.file import get_unique_dag_module_name
 
 from tutti._values.codec import Codec
 from tutti._values.handler import decode_arguments
+from tutti_airflow import names
 from tutti_airflow.internals import parsing
 
 # Airflow imports these while a task runs.
@@ -42,6 +45,8 @@ def _identity(value: str) -> str:
 def _rehearse_once() -> None:
     """`isinstance` caches its results by type, so this uses the types that DAGs commonly have."""
     os.environ.update()
+    for return_annotation in (bool, int, float, list, tuple, dict, type(None)):
+        issubclass(return_annotation, Mapping)  # As `@task` does, to infer `multiple_outputs`.
     with DAG("rehearsal") as dag:
         first = task(_identity)("{{ 1 }}")
         mapped = task(_identity).expand(value=task(_identity)(first))
@@ -55,6 +60,10 @@ def _rehearse_once() -> None:
     operator.render_template([1, 1.0, True, None], {})
     task_runner._serialize_rendered_fields(operator)
     decode_arguments(_identity, {"value": ""}, Codec(), strict=True)
+    # These compile regular expressions.
+    get_unique_dag_module_name(__file__)
+    names.step_id("task")
+    names.output_part("key")
 
 
 def rehearse() -> None:
