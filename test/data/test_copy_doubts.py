@@ -122,8 +122,9 @@ def test_a_subtotal_above_a_skipped_total_gets_a_warning(copy):
         "x,7\ny,12\nz,4\nw,23\n",
         "x,812\ny,-455\nz,357\n",
         "Partial,1\nAnnular,2\nTotal,3\n",
+        "".join(f"{name},{'10' * 200}\n" for name in ("x", "y", "Total")),
     ],
-    ids=["a name", "multiples of a price", "round", "small", "both signs", "row numbers"],
+    ids=["a name", "multiples of a price", "round", "small", "both signs", "row numbers", "bits"],
 )
 def test_data_that_resembles_a_subtotal_gets_no_warning(copy, rows):
     assert not warnings_of(copy, copy.file(f"a,b\n{rows}last,1\n"))

@@ -143,7 +143,8 @@ def numbers_of(cells: Array, separator: str) -> Array:
     """
     group = "," if separator == "." else "."
     cells = pc.replace_substring(pc.replace_substring(cells, group, ""), ",", ".")
-    if not data_bytes(cells).translate(None, b"0123456789.-"):
+    is_short = (pc.max(pc.binary_length(cells)).as_py() or 0) < 99
+    if is_short and not data_bytes(cells).translate(None, b"0123456789.-"):
         with contextlib.suppress(pa.ArrowInvalid):
             return cells.cast(pa.float64()).fill_null(0)
     cells = pc.replace_substring_regex(cells, f"^\\+|[{TYPED}\\s'’\u00a0\u202f\u2009]", "")
