@@ -26,6 +26,7 @@ from typing import Literal
 import pyarrow.compute as pc
 
 from tutti._data.copy import doubts, extra_headers, subtotals, totals
+from tutti._data.copy.arrays import data_bytes
 from tutti._data.copy.cells import FORMULA
 from tutti._data.copy.rows import (
     COLUMNS_MAX,
@@ -437,6 +438,8 @@ def _check_repeated_header(grid: Rows, batch: Batch, header: Row) -> None:
     """
     for index, name in enumerate(header.cells):
         if name:
+            if name.encode() not in data_bytes(batch.arrays[index]):
+                return
             matches = pc.equal(pc.utf8_trim(batch.arrays[index], f' "\ufeff{TYPED}'), name)
             if not matches.true_count:
                 return
@@ -483,7 +486,10 @@ def _column_names(grid: Rows, header: Row, body: list[Row]) -> dict[int, str]:
 
 
 def _is_filled(array: Array) -> Array:
-    return pc.fill_null(pc.not_equal(pc.utf8_trim_whitespace(array), ""), False)
+    # Trimming is slow, and a column of IDs does not need it.
+    trimmed = array if data_bytes(array).isalnum() else pc.utf8_trim_whitespace(array)
+    lengths = pc.binary_length(trimmed)
+    return (lengths.fill_null(0) if lengths.null_count else lengths).cast("bool")
 
 
 def _without_blank_rows(batches: Iterable[Batch]) -> Iterator[Batch]:
