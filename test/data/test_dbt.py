@@ -89,12 +89,18 @@ def test_the_example_runs_from_a_bundle(node, project):
     }
 
 
-def test_the_first_example_of_the_guide_builds_into_the_users_database(project, tmp_path):
+@pytest.mark.parametrize("name", ["marts.yaml", "marts.py"])
+def test_the_first_example_of_the_guide_builds_into_the_users_database(project, tmp_path, name):
     guide = (ROOT / "docs/integrations/dbt.md").read_text()
     workflow, command = re.findall(r"```\w+\n(.*?)```", guide, re.DOTALL)[:2]
-    (project / "marts.yaml").write_text(workflow)
+    if name == "marts.py":
+        call = re.search("In Python, write `(.*?)`", guide)[1]
+        workflow = (
+            f"import tutti\n@tutti.workflow(edition=2)\ndef marts(minimum: int = 10):\n    {call}\n"
+        )
+    (project / name).write_text(workflow)
     done = subprocess.run(
-        [BIN / "tutti", *command.split()[1:]],
+        [BIN / "tutti", *command.replace("marts.yaml", name).split()[1:]],
         cwd=project,
         env=os.environ
         | {

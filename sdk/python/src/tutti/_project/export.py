@@ -138,7 +138,7 @@ def compile_all(
 
 
 def _check_inside(path: str, root: str, workflow: DeclaredWorkflow) -> None:
-    if not path.startswith(os.path.join(root, "")):
+    if not project_directory.is_below(path, root):
         raise DefinitionError(
             f"{path} is outside the project {root}, so it cannot be bundled. Put a pyproject.toml in a directory that "
             "contains both",
