@@ -16,6 +16,9 @@ namespace {
 /// Below these, `reuse` would not save enough to give up a process for each step.
 constexpr double overhead_steps_min = 20;
 constexpr std::int64_t overhead_min_ms = 1000;
+/// `reuse` saves more than this share, because a function also runs slower in a new fork, which
+/// copies each page that it touches. A scikit-learn search with a share of a third saves over half.
+constexpr double overhead_share_min = 0.3;
 /// Steps that wait for other systems use little CPU time of their own, but would not get faster.
 constexpr std::int64_t worked_per_overhead_max = 10;
 
@@ -92,7 +95,8 @@ result<std::optional<step_overhead>> read_overhead(const shard_reader& from, con
   cpu_time_sampler sampler{from};
   TUTTI_TRY(sampler.add_children(run, 1));
   const auto all = sampler.estimate();
-  if (!all || all->steps < overhead_steps_min || 2 * all->overhead_ms <= all->cpu_ms)
+  if (!all || all->steps < overhead_steps_min
+      || all->overhead_ms <= overhead_share_min * all->cpu_ms)
     return std::optional<step_overhead>{};
   const step_overhead found{.percent = std::llround(100 * all->overhead_ms / all->cpu_ms),
                             .cpu_ms = std::llround(all->overhead_ms)};

@@ -19,7 +19,7 @@ struct step_overhead {
   static void describe(response_fields<step_overhead>& out);
 };
 
-/// Empty unless the run has many steps that were mostly overhead. It reads a bounded number of
+/// Empty unless the run has many steps with much overhead. It reads a bounded number of
 /// steps, so the figures of a large loop are estimated from evenly spaced iterations.
 /// @pre `run` has its view, and has finished
 result<std::optional<step_overhead>> read_overhead(const shard_reader& from, const tree::node& run,

@@ -21,7 +21,7 @@ compute(0.09)
 
 class SlowToStore:
     def __reduce__(self):
-        compute(0.2)
+        compute(0.4)
         return int, ()
 
 @tutti.step(reuse=REUSE)

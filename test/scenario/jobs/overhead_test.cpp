@@ -55,13 +55,14 @@ TEST_CASE("the overhead of a run is that of all its steps, although only some ar
   CHECK(alone.percent == 80);
   CHECK(alone.text().starts_with("reuse=True would pay: 80% "));
   CHECK(overhead_of({.last_step_ms = 1250}).value().percent == 64);
+  CHECK(overhead_of({.function_ms = 33}).value().percent == 34);
 }
 
 TEST_CASE("a run reports no overhead if reuse would not pay") {
-  CHECK_FALSE(overhead_of({.function_ms = 25}).has_value());
+  CHECK_FALSE(overhead_of({.count = 200, .function_ms = 36}).has_value());
   CHECK_FALSE(overhead_of({.function_ms = std::nullopt}).has_value());
   CHECK_FALSE(overhead_of({.count = 10, .process_ms = 500}).has_value());
   CHECK_FALSE(overhead_of({.count = 24}).has_value());
-  CHECK_FALSE(overhead_of({.last_step_ms = 4000}).has_value());
+  CHECK_FALSE(overhead_of({.last_step_ms = 9000}).has_value());
   CHECK_FALSE(overhead_of({.waiting_seconds = 60}).has_value());
 }
