@@ -19,6 +19,12 @@ bool can_be_fatal(std::string_view reason) {
   // The file may be a report that no later run reads.
   if (reason == "files_overwritten")
     return false;
+  // The file may never change, and workflows of 0.5.0 cache such steps without a warning.
+  if (reason == "file_not_in_key")
+    return false;
+  // The stored values are exact. Only some queries of the table would be wrong.
+  if (reason == "decimal_as_text")
+    return false;
   // Workflows of 0.5.0 load such files without a warning, and mostly with the right values.
   return reason != warning_reason::decimal_comma && reason != "file_guessed";
 }
