@@ -122,7 +122,9 @@ void api::operator()(request asked, responder answer) const {
       stale && *stale == "true" && asked.method == "GET") {
     age_ms = std::make_shared<std::atomic<std::int64_t>>(0);
     answer = answer.adding([age_ms](response& x) {
-      x.headers.emplace_back("Age", std::to_string((*age_ms + 999) / 1000));
+      // An age of 0 would call the data current, although none could be read.
+      if (x.status != 503)
+        x.headers.emplace_back("Age", std::to_string((*age_ms + 999) / 1000));
     });
   }
   const auto session = deps_->read_session(age_ms);

@@ -156,7 +156,8 @@ def test_without_a_quorum_lists_name_the_missing_shards_and_the_status_names_the
             "stale=true",
             f"partial=true&workflow={min(set(WORKFLOWS) - listed)}",
         ):
-            assert node.call_once("GET", f"/api/v3/runs?{query}", None, None).status == 503
+            response = node.call_once("GET", f"/api/v3/runs?{query}", None, None)
+            assert (response.status, response.headers.get("Age")) == (503, None)
         assert node.get("/workflows?stale=true&partial=true")["missing_shards"]
         for command in (("ps", "--all"), ("runs",)):
             done = node.tutti(*command, "-o", "json", code=5)

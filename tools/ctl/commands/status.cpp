@@ -33,7 +33,10 @@ address status_subject(const invocation& call) {
 }
 
 std::string status_heading(const invocation& call, const json_value& response) {
-  auto text = "Web UI: " + web_url(call, status_subject(call)) + "\n";
+  // A browser cannot open the address of a socket.
+  auto text = call.server.starts_with("unix:")
+                ? ""
+                : "Web UI: " + web_url(call, status_subject(call)) + "\n";
   // The counts of a page cover only its workflows, and those of a partial list only its shards.
   if (const auto& counts = member(response, "counts");
       counts.is_object() && member(response, "page_info").is_null()

@@ -59,6 +59,16 @@ std::string feature_words(const std::string& label) {
   return label.substr(feature::prefix.size());
 }
 
+/// Completes the error for a feature that the machine lacks. Empty unless it is a limit.
+std::string limit_remedy(const config::isolation_options& options, const std::string& label) {
+  for (const auto& terms : terms_of(options, {}))
+    if (label == terms.feature)
+      return std::string{". Run the server with its systemd unit, name a cgroup that it may use "
+                         "in sandbox-cgroup, or set "}
+             + terms.option + " to 0";
+  return {};
+}
+
 std::string server_variable(const char* name) {
   const auto* value = std::getenv(name); // NOLINT(concurrency-mt-unsafe): nobody changes them
   return value ? value : "";
@@ -237,7 +247,8 @@ status node_isolation::report(bool has_login) const {
   for (const auto& label : demanded_)
     if (lacking_.contains(label))
       return bad_request("the options ask for " + feature_words(label)
-                         + ", which this machine does not allow: " + lacking_.at(label));
+                         + ", which this machine does not allow: " + lacking_.at(label)
+                         + limit_remedy(options_, label));
   if (!isolates_all_) {
     // One quiet line: most such nodes never get a step that asks for any of it.
     std::string all;
