@@ -202,3 +202,48 @@ def test_a_sequential_call_shares_the_state_of_the_workflows_process(
     run = here.start(project(f"{PROCESS_STATE}    {body}\n", dynamic=True))
     assert run.result(PATIENCE) == result
     assert [warning["reason"] for warning in run.warnings()] == [code]
+
+
+LOGGING = """
+import logging
+def get_logger(handler=logging.FileHandler, target="etl.log"):
+    if not (log := logging.getLogger("etl")).handlers:
+        log.addHandler(handler(target))
+    return log
+class Job:
+    def __init__(self):
+        self.log = get_logger()
+@tutti.step
+def set_up(): get_logger()
+@tutti.step
+def work(given=None): {}.error("record")
+def main():
+    {}
+"""
+BY_NAME = "logging.getLogger('etl')"
+
+
+@pytest.mark.parametrize(
+    ("logger", "body", "records", "reasons"),
+    [
+        ("given", "work(logging.LoggerAdapter(get_logger(), None))", 1, ["local_call"]),
+        ("given.log", "work(Job())", 1, ["local_call"]),
+        (BY_NAME, "logging.basicConfig(filename='etl.log'); work()", 1, ["local_call"]),
+        ("get_logger()", "get_logger(); work()", 1, []),
+        ("given", "work(get_logger(logging.StreamHandler, None))", 0, []),
+        (BY_NAME, "set_up(); work()", 0, ["global_changed"]),
+    ],
+)
+def test_a_log_file_has_the_records_of_steps_or_the_run_has_a_warning(
+    here, project, logger, body, records, reasons
+):
+    (run := here.start(project(LOGGING.format(logger, body), dynamic=True))).result(PATIENCE)
+    log = Path("etl.log")
+    assert (log.read_text().count("record") if log.exists() else 0) == records
+    assert [warning["reason"] for warning in run.warnings()] == reasons
+
+
+def test_with_a_copy_a_step_that_misses_a_log_file_has_a_warning(node, project):
+    source = LOGGING.format(BY_NAME, "get_logger(); work()")
+    (run := node.start(project(source, edition=2))).result(PATIENCE)
+    assert "the handlers of a logger" in str(run.warnings())

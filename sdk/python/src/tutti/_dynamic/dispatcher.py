@@ -57,7 +57,7 @@ from tutti._dynamic.sites import Site, call_site, is_workflow_code, project_loca
 from tutti._dynamic.values import FILE_IN_OBJECT, ResultCodec
 from tutti._dynamic.variables import Globals
 from tutti._project.editions import has_result_hint
-from tutti._project.late_imports import reachable_names
+from tutti._project.late_imports import names_of_call
 from tutti._runtime.first_result import FirstResult
 from tutti._runtime.in_place import is_in_place
 from tutti._runtime.process_settings import ProcessSettings
@@ -375,7 +375,7 @@ class Dispatcher:
             return []
         message = self._process.warning_for(
             {**getattr(node.target, "params", {}), **node.options},
-            functools.partial(reachable_names, node.function, *map(type, values.values())),
+            functools.partial(names_of_call, node.function, values.values()),
             self._inherited_variables(node),
         )
         return [message] if message else []

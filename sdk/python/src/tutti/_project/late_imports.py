@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import functools
 import itertools
+import logging
 import pathlib
 import re
 import sys
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from importlib.machinery import PathFinder
 from typing import Any
 
 from tutti._api.location import is_user_file
+from tutti._runtime.log_handlers import SETUP_NAMES
 from tutti._runtime.process_settings import names_in
 from tutti._trace.heap import own_functions
 from tutti._trace.ownership import imported_parts
@@ -82,3 +84,14 @@ def reachable_names(*definitions: Any) -> frozenset[str]:
             else "",
         }
     return frozenset().union(*map(names_in, functions), *map(_words_in, packages))
+
+
+def names_of_call(function: Any, arguments: Collection[Any]) -> frozenset[str]:
+    """Returns the names in the code of a step, and in the classes of its arguments.
+
+    An argument that sets up logging usually has done so when it was created, in another process.
+    """
+    of_arguments = reachable_names(function, *map(type, arguments)) - SETUP_NAMES
+    if any(issubclass(type(value), (logging.Logger, logging.LoggerAdapter)) for value in arguments):
+        return of_arguments | {"logging"}
+    return of_arguments | reachable_names(function)

@@ -23,6 +23,7 @@ from types import BuiltinFunctionType, CodeType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
 from tutti._api.location import calling_frames
+from tutti._runtime.log_handlers import logs_without_setup, stored_logs
 from tutti._runtime.snapshot import ATOMS, Snapshot, is_users
 
 # Seeding helpers set this variable. It has no effect on a running interpreter, so it is ignored.
@@ -47,6 +48,8 @@ class Setting(NamedTuple):
         """Whether code with these `names` (see `names_in`) depends on the setting without making
         it.
         """
+        if self.package == "logging":
+            return logs_without_setup(names)
         # Code can also log to MLflow without naming it: through transformers, or through `fit` and
         # `train` once autologging is on.
         autologs = self.package == "mlflow" and getattr(
@@ -82,6 +85,11 @@ _SETTINGS: tuple[tuple[str, str | Setting, Callable[[Any], object]], ...] = (
         lambda module: (module.getcontext().prec, module.getcontext().rounding),
     ),
     ("locale", "the locale", lambda module: module.setlocale(module.LC_ALL)),
+    (
+        "logging",
+        Setting("the handlers of a logger", "logging", is_connection=True),
+        lambda _: stored_logs(),
+    ),
     (
         "torch",
         "the default type or the gradient mode of PyTorch",

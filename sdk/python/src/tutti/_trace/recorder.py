@@ -29,7 +29,7 @@ from tutti._api.worker import Worker
 from tutti._api.workflow import DeclaredWorkflow
 from tutti._cache.files import file_inputs, paths_in
 from tutti._project.editions import has_result_hint
-from tutti._project.late_imports import reachable_names
+from tutti._project.late_imports import names_of_call, reachable_names
 from tutti._runtime.seeds import subworkflow_warnings
 from tutti._trace.effects import changed_variables, check_step_state
 from tutti._trace.expr import (
@@ -209,9 +209,7 @@ class Recorder(Tracer):
                 node.unkeyed_files = unkeyed[0]
                 self.warn(node.unkeyed_files)
             node.follows_seed |= self._follows_seed(function)
-            names = functools.partial(
-                reachable_names, function, *map(type, bound.arguments.values())
-            )
+            names = functools.partial(names_of_call, function, bound.arguments.values())
             node.warnings |= {
                 self.shared.program.settings.warning_for(
                     node.options, names, self.environment.keys() - changed_variables(self)
