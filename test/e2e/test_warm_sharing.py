@@ -240,7 +240,8 @@ def test_a_library_is_imported_again_when_a_file_that_it_has_read_changes(
     job = call("evaluate", {"expression": f"__import__('{name}').VALUE"}, {"preload": [name]})
     assert Run(server, job, job).wait().shown(1)["is_warm"]
     settings.write_text("new")
-    assert Run(server, job).wait().shown()["value"] == "new"
+    assert (run := Run(server, job).wait()).shown()["value"] == "new"
+    assert f"because {settings} has changed" in run.log(0, "stderr")
 
 
 LOOKUPS = ["os.path.exists(PATH)", "pathlib.Path(PATH).is_file()", "can_open(PATH)"]
@@ -265,6 +266,15 @@ def test_a_library_is_imported_again_when_a_file_that_it_has_looked_for_appears(
     assert Run(node, job, job).wait().shown(1)["is_warm"]
     (tmp_path / "settings").touch()
     assert Run(node, job).wait().shown()["value"] is True
+
+
+def test_a_directory_that_a_library_has_tried_to_open_can_change(node, call, code, tmp_path):
+    (directory := tmp_path / "no-archive").mkdir()
+    name = library_that_looks_for(code, directory, "can_open(PATH)")
+    job = call("evaluate", {"expression": f"__import__('{name}').VALUE"}, {"preload": [name]})
+    assert Run(node, job, job).wait().shown(1)["is_warm"]
+    (directory / "other").touch()
+    assert Run(node, job).wait().shown()["is_warm"]
 
 
 @pytest.mark.parametrize("lookup", LOOKUPS)

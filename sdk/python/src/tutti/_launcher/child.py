@@ -67,7 +67,7 @@ class Template:
         self._attempt_directory = os.environ.pop("TUTTI_PRELOAD_CWD", None)
         self.inputs = ImportInputs(cold_modules, self._attempt_directory)
         self.generators = Generators()
-        self.is_stale = False
+        self.stale_cause = ""
         # A child writes its import time there, and unmaps it before the job runs.
         self.import_us = mmap.mmap(-1, 8)
         self._cold_command = cold_command
@@ -252,12 +252,16 @@ class Template:
         session.start_job(variables)
         import_modules([name for name in modules if name not in sys.modules])
 
+    def check_inputs(self) -> None:
+        """Sets `stale_cause`. A parent that is stale stays so."""
+        self.stale_cause = self.stale_cause or self.inputs.stale_cause()
+
     def _conflict(
         self, working_directory: bytes, directories: set[str], variables: dict[bytes, bytes]
     ) -> str:
         """Why a new interpreter could import something else than the parent has; empty if it cannot."""
-        if self.is_stale:
-            return "the preloaded libraries are out of date"
+        if self.stale_cause:
+            return self.stale_cause
         if self.generators.has_global_seed:
             return "a preloaded library seeds a global random generator"
         bundle = os.fsdecode(variables.get(b"TUTTI_BUNDLE", b""))

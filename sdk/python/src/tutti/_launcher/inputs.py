@@ -3,7 +3,7 @@ would import something else.
 
 A *warm parent* imports libraries once, and forks a process for each job. While it imports,
 `ImportInputs` records the variables that are read, and the files and modules that are looked for,
-including those not found. It then answers two questions. `have_changed` says whether the parent is
+including those not found. It then answers two questions. `stale_cause` says why the parent is
 stale, for example after `pip install`. `conflict` and `file_conflict` say whether one job differs: it
 sets a variable that an import has read, or brings a module or a file that an import has looked for.
 Without them, a step would silently run with an old library, or ignore `OMP_NUM_THREADS`.
@@ -110,7 +110,8 @@ class ImportInputs:
             self._written_files.add(path)
         elif not os.access(file, os.F_OK):
             self._record_missing(path)
-        elif not path.startswith(_VOLATILE_DIRECTORIES):
+        # A directory cannot be read like this. Libraries try each entry of `sys.path` as a ZIP file.
+        elif not path.startswith(_VOLATILE_DIRECTORIES) and not os.path.isdir(path):
             self._data_files.setdefault(path, _version(path))
 
     def _record_lookup(self, path: Any, *, dir_fd: int | None = None, **kwargs: Any) -> None:
@@ -153,27 +154,28 @@ class ImportInputs:
                 files[path] = -1 if is_replaced else files.get(path) or _version(path)
             self._recorded_modules.add(name)
 
-    def have_changed(self) -> bool:
-        """Whether anything that the imports have depended on has changed since.
+    def stale_cause(self) -> str:
+        """What the imports have depended on that has changed since; empty if nothing has.
 
         An installer also changes a directory of `sys.path`. So the many installed files are checked
         only after such a change, and otherwise at intervals.
         """
         if self._clock.are_outdated():
-            return True
+            return "a preloaded library has read the date, which may have changed"
         changed = {
             path: now
             for path, before in self._directories.items()
             if (now := _change_time(path)) != before
         }
         if changed or time.monotonic() - self._checked > _FULL_CHECK_INTERVAL_SECONDS:
-            if _any_changed(self._installed_files) or any(
-                self._relevant_entries(path) != self._listings[path] for path in changed
-            ):
-                return True
+            if cause := _changed_file(self._installed_files):
+                return cause
+            for path in changed:
+                if entries := self._relevant_entries(path) ^ self._listings[path]:
+                    return _stale_because_of(os.path.join(path, min(entries)))
             self._directories.update(changed)
             self._checked = time.monotonic()
-        return _any_changed(self._loose_files)
+        return _changed_file(self._loose_files)
 
     def conflict(self, directories: Iterable[str], variables: Iterable[bytes]) -> str:
         """Why a job that adds these to the parent's cannot use its imports; empty if it can."""
@@ -285,5 +287,10 @@ def _has_changed_since(path: str, start: float) -> bool:
     return start < changed < time.time()
 
 
-def _any_changed(files: dict[str, int]) -> bool:
-    return any(_version(path) != before for path, before in files.items())
+def _changed_file(files: dict[str, int]) -> str:
+    changed = (path for path, before in files.items() if _version(path) != before)
+    return next(map(_stale_because_of, changed), "")
+
+
+def _stale_because_of(path: str) -> str:
+    return f"{path} has changed since the libraries were preloaded"

@@ -119,13 +119,14 @@ class _Parent:
             os.close(stream)
         # Forget the branches that have exited.
         self._branches = {pid for pid in self._branches if not os.waitpid(pid, os.WNOHANG)[0]}
-        self._template.is_stale |= bool(streams) and self._template.inputs.have_changed()
+        if streams:
+            self._template.check_inputs()
         try:
             if all(name in sys.modules for name in modules):
                 return b"present"
             # Decline if the parent is stale, or has children other than its branches.
             if (
-                self._template.is_stale
+                self._template.stale_cause
                 or _children() != self._branches
                 or not (memory_kb := self._fork_branch(channel, directory, modules))
             ):
@@ -195,7 +196,7 @@ class _Parent:
             cpu_us,
             rss_kb,
             session_bytes,
-            self._template.is_stale,
+            bool(self._template.stale_cause),
             import_us,
         )
 
@@ -211,7 +212,8 @@ class _Parent:
         return True
 
     def _fork(self, descriptors: list[int], fork_bytes: int | None) -> None:
-        self._template.is_stale |= len(descriptors) > 1 and self._template.inputs.have_changed()
+        if len(descriptors) > 1:
+            self._template.check_inputs()
         theirs = None
         if fork_bytes is not None:
             self._session, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)

@@ -74,7 +74,7 @@ class Parent:
 
     def check(self) -> None:
         """Responds with the memory that the parent's own imports have added, unless it is stale."""
-        if not self._inputs.have_changed():
+        if not self._inputs.stale_cause():
             self._respond(self._added_kb)
 
     def end(self) -> None:
