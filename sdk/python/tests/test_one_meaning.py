@@ -130,7 +130,7 @@ def test_what_would_go_wrong_in_a_dynamic_workflow_is_still_rejected(project, bo
         ("start = time.time(); a(); took = time.time() - start; print(took)", ""),
         ("start = time.time(); end = start + 1; a(end)", "Use tutti.now()"),
         ("a(tutti.now())", ""),
-        ("a(random.random())", "Use tutti.random()"),
+        ("a(random.random())", "Use tutti.random(). Store the value only in a step"),
         ("random.seed(1); a(random.random())", ""),
         ("for x in tutti.each([1]): n = a(n)", "share the variable n"),
         ("for x in tutti.each([1]): n += a(x)", ""),

@@ -93,5 +93,6 @@ def unrecorded_reads(function: FunctionType) -> Iterator[str]:
             ):
                 yield (
                     f"{format_location(function.__code__.co_filename, call.lineno)}: {ast.unparse(call.func)}() gives another value if the "
-                    f"function is replayed after a crash. Use {remedy}"
+                    f"function is replayed after a crash. Use {remedy}. Store the value only in a step, because a replay or a "
+                    "restart repeats the writes of the workflow function"
                 )
