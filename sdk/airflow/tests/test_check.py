@@ -8,7 +8,9 @@ from airflow_harness import load, make_folder, tutti, write
 from tutti_airflow import exports
 from tutti_airflow.errors import Rejected
 from tutti_airflow.model import Findings, Parsed
+from tutti_airflow.push.definition import _tag_name
 from tutti_airflow.push.folder import read_settings
+from tutti_airflow.push.import_errors import failure_of
 from tutti_airflow.push.isolation import Parser
 
 GROUP = "g = task_group(group_id='g')(lambda x: (f(x), f(x))[0]).expand(x=[1]); "
@@ -57,6 +59,18 @@ WARNED = (
         "reads STAGE, which",
     ],
 )
+
+
+@pytest.mark.parametrize(
+    ("module", "is_old"), [("airflow.adk", False), ("airflow.contrib", True), ("airflow", True)]
+)
+def test_only_a_module_of_airflow_2_gets_advice_on_migrating(module, is_old):
+    assert failure_of(ModuleNotFoundError(name=module)).may_be_airflow_2 == is_old
+
+
+def test_a_tag_loses_only_its_accents():
+    tags = ["exemplo prático", "a_b [c-d]", "数据", "a!"]
+    assert list(map(_tag_name, tags)) == ["exemplo pratico", "a_b [c-d]", "", ""]
 
 
 def test_check_names_what_cannot_run(node, tmp_path):

@@ -16,6 +16,7 @@ import itertools
 import json
 import math
 import re
+import unicodedata
 from typing import Any
 
 from tutti_airflow import names
@@ -24,7 +25,8 @@ from tutti_airflow.push.steps import SCALAR_TYPES, Json, StepWriter, expression,
 from tutti_airflow.run.asset_join import holds, signals_in
 from tutti_airflow.spec import DagSpec
 
-_NAME = re.compile(r"[\w .,:@&='(){}+\[\]/-]{1,256}", re.ASCII)
+_TAG_SIGNS = "_.,:@&='(){}+[]/-"
+_TAG = re.compile(rf"[A-Za-z0-9 {re.escape(_TAG_SIGNS)}]{{1,256}}")
 _ALTERNATIVES_MAX = 256
 _JOINED_SIGNALS_MAX = 1000
 # Airflow's scheduler looks for events about once a second, so those of one task start one run. It queues none for a paused DAG.
@@ -173,10 +175,17 @@ def _check(dag: Dag, workflow_id: str, findings: Findings) -> None:
             "max_active_runs and max_active_tasks must be at least 1. To hold runs, use tutti workflow pause"
         )
     findings.warnings += [
-        f'the tag "{tag}" is left out, because of its characters'
+        f'the tag "{tag}" is left out, because tags can have only Latin letters, digits, spaces and {_TAG_SIGNS}'
         for tag in dag.tags
-        if not _NAME.fullmatch(tag)
+        if not _tag_name(tag)
     ]
+
+
+def _tag_name(tag: str) -> str:
+    """Returns the tag without accents, because the server accepts only ASCII, or else ""."""
+    decomposed = unicodedata.normalize("NFKD", tag)
+    name = "".join(part for part in decomposed if not unicodedata.combining(part))
+    return name if _TAG.fullmatch(name) else ""
 
 
 def workflows_of(
@@ -212,7 +221,7 @@ def workflows_of(
     optional = {
         "name": dag.name != dag.id and dag.name[:128],
         "description": dag.description,
-        "tags": [{"name": tag} for tag in dag.tags if _NAME.fullmatch(tag)],
+        "tags": [{"name": tag} for tag in dict.fromkeys(map(_tag_name, dag.tags)) if tag],
         "timeout": dag.timeout_seconds and math.ceil(dag.timeout_seconds),
         "instance_step_concurrency": can_exceed_limit and dag.max_active_tasks,
         "time_triggers": dag.schedule.time_triggers,

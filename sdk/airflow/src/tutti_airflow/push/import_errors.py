@@ -20,6 +20,15 @@ _WRONG_ARGUMENTS = (
     "Invalid arguments were passed",
     "missing a required argument",
 )
+# The modules directly below `airflow` in Airflow 2. A failed import of any other has another cause.
+_MODULES_OF_AIRFLOW_2 = """
+    api api_connexion api_internal auth callbacks cli compat config_templates configuration contrib
+    dag_processing datasets decorators example_dags exceptions executors hooks io jobs kubernetes
+    lineage listeners logging_config macros metrics migrations models notifications operators
+    plugins_manager policies providers providers_manager secrets security sensors sentry
+    serialization settings stats task template templates ti_deps timetables traces triggers
+    typing_compat utils version www
+"""
 
 
 def failure_of(error: BaseException) -> ImportFailure:
@@ -49,6 +58,8 @@ def _has_provider(module: str) -> bool:
 def _may_be_airflow_2(error: BaseException) -> bool:
     if isinstance(error, ImportError):
         module = error.name or ""
+        if "." in module and module.split(".")[1] not in _MODULES_OF_AIRFLOW_2.split():
+            return False
     elif isinstance(error, AttributeError):
         owner = error.obj
         is_module = isinstance(owner, types.ModuleType)
