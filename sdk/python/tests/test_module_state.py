@@ -161,6 +161,13 @@ def test_the_run_warns_about_a_global_that_differs_in_each_import(run, node, tmp
     assert "another value of B" in node.get_run(tmp_path.name, 1).warnings()[0]["message"]
 
 
+@pytest.mark.parametrize(("body", "count"), [("value", 0), ("A.hex", 1)])
+def test_a_dynamic_workflow_can_pass_on_such_a_global(run, node, tmp_path, body, count):
+    step = f"import uuid\nA = uuid.uuid4()\n@tutti.step\ndef b(value): return {body}"
+    run(HEAD + step + flow_of("b(A.hex)"), is_dynamic=True)
+    assert len(node.get_run(tmp_path.name, 1).warnings()) == count
+
+
 def test_a_seeding_helper_can_set_the_hash_seed(run):
     assert run(
         HEAD + flow_of("os.environ.update(PYTHONHASHSEED='42') or constant()"), is_dynamic=True

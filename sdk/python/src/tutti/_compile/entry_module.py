@@ -135,8 +135,12 @@ class EntryModule:
             **({"configured": min(read.name for read, _ in reads)} if reads else {}),
         }
 
-    def _missed_state(self, function: Any) -> set[str]:
-        """Warnings about the globals that the function reads, and that its own import of their modules does not reproduce."""
+    def _missed_state(self, function: Any, is_driver: bool) -> set[str]:
+        """Warnings about the globals that the function reads, and that its own import of their modules does not reproduce.
+
+        The driver of a dynamic workflow may read a value such as a timestamp and pass it on. Each
+        step that it calls is checked separately.
+        """
         varying = {
             (id(vars(sys.modules[module])), name)
             for module in self._effects(self.module)
@@ -144,7 +148,7 @@ class EntryModule:
         }
         read = {
             slot[1]
-            for access in (accesses_of(function) if varying else ())
+            for access in (accesses_of(function) if varying and not is_driver else ())
             for slot in varying.intersection(access.slots)
             if not isinstance(access.value, logging.Logger)
         }

@@ -408,7 +408,10 @@ class StepWriter:
                         node.target.function, [*node.args, *ignored_arguments(node.options)]
                     )
                 ),
-                "warnings": sorted(node.warnings | self._entry.missed_state(node.target.function)),
+                "warnings": sorted(
+                    node.warnings
+                    | self._entry.missed_state(node.target.function, bool(node.driver))
+                ),
             }
             plan |= (
                 {"watch": {name: value for name, value in watch.items() if value}}
