@@ -33,6 +33,7 @@ def environment(packages, tmp_path_factory):
         directory / "bin/python",
         "install",
         "--no-index",
+        "--no-deps",
         *packages.glob("tutti_server-*.whl"),
         *packages.glob("tutti_workflows-*.whl"),
     )

@@ -245,7 +245,7 @@ def test_arrays_and_directories(tmp_path):
         (2**53 + 1, float, "would round"),
         (pl.DataFrame({"a": [1]}), pd.DataFrame, "expected pandas"),
         (pl.DataFrame({"a": [object()]}), pl.DataFrame, "Object"),
-        (lambda: 0, typing.Callable[[], int], "cannot be pickled"),
+        (memoryview(b""), memoryview, "cannot be pickled"),
         (pathlib.Path("/nonexistent"), pathlib.Path, "use str"),
     ],
 )

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import importlib.util
 import os
 import pathlib
 from collections.abc import Collection, Iterable, Mapping
@@ -20,6 +21,7 @@ from tutti._project.archive import ArchiveStart, Entry, compress, entry_name
 from tutti._project.deflate_cache import deflate_all
 from tutti._project.layout import ProjectFiles, list_files
 from tutti._project.lock import LOCK_NAME
+from tutti._values.portable_pickle import SPARE_CLOUDPICKLE
 from tutti._values.project_directory import IN_PLACE_HINT
 from tutti.errors import TuttiError
 
@@ -101,6 +103,12 @@ def precompress(files: Iterable[tuple[str, str]]) -> Precompressed:
     return entries
 
 
+def cloudpickle_files() -> list[pathlib.Path]:
+    """Empty if it is not installed, as is possible with the SDK that the `tutti` program embeds."""
+    spec = importlib.util.find_spec("cloudpickle")
+    return sorted(pathlib.Path(spec.origin).parent.glob("*.py")) if spec and spec.origin else []
+
+
 @functools.cache
 def _package_entries() -> dict[str, Entry]:
     paths = {
@@ -110,6 +118,7 @@ def _package_entries() -> dict[str, Entry]:
         for file in files
         if not (path := os.path.join(directory, file)).endswith(".pyc")
     }
+    paths |= {f"{SPARE_CLOUDPICKLE}/{path.name}": str(path) for path in cloudpickle_files()}
     contents = {name: pathlib.Path(paths[name]).read_bytes() for name in sorted(paths)}
     return {
         name: compress(f"{LIBRARY_DIRECTORY}/tutti/{name}", contents[name], deflated=data)

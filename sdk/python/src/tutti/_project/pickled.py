@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import importlib
-import os
 import sys
 from collections.abc import Iterable
 from typing import Any
 
+from tutti._project.bundle import cloudpickle_files
 from tutti._trace.frozen import dumps
 from tutti._values.names import PICKLED_MODULE, resolve
 from tutti.errors import TuttiError
@@ -36,13 +35,11 @@ def pickled_objects(names: Iterable[str]) -> dict[str, Any]:
 
 def pickled_files(objects: dict[str, Any]) -> dict[str, bytes]:
     """A module that has the objects as attributes, and the copy of cloudpickle that it needs."""
-    try:
-        cloudpickle = importlib.import_module("cloudpickle")
-    except ImportError:
+    if not cloudpickle_files():
         raise TuttiError(
             f"{next(iter(objects))} cannot be imported, because it is defined in a notebook or inside a function. Move it to "
             "the top level of a file, or run `pip install cloudpickle`"
-        ) from None
+        )
     try:
         files = {f"{PICKLED_MODULE}.pickle": dumps(objects)}
     except Exception as error:
@@ -50,8 +47,4 @@ def pickled_files(objects: dict[str, Any]) -> dict[str, bytes]:
             f"cannot pickle {', '.join(objects)} with the variables that they use: {error}"
         ) from None
     files[f"{PICKLED_MODULE}.py"] = _MODULE.format(version=sys.version_info[:2]).encode()
-    for name in os.listdir(directory := cloudpickle.__path__[0]):
-        if name.endswith(".py"):
-            with open(os.path.join(directory, name), "rb") as file:
-                files[f"cloudpickle/{name}"] = file.read()
-    return files
+    return files | {f"cloudpickle/{path.name}": path.read_bytes() for path in cloudpickle_files()}

@@ -164,10 +164,20 @@ def _pickle(value: Any, store: BlobStore | None, is_portable: bool = False) -> _
     except OSError:
         raise
     except Exception as error:
-        raise EncodingError(
-            f"a {type(value).__name__} cannot be pickled ({error}). Pass the data that is needed to recreate it. Open a "
-            "connection in each step, or in one step that calls the others as STEP.function(...)"
-        ) from None
+        problem = f"a {type(value).__name__} cannot be pickled ({error})"
+        # Unlike cloudpickle, pickle needs an importable name for each function and class.
+        if module is not pickle or not isinstance(error, (AttributeError, pickle.PicklingError)):
+            raise EncodingError(
+                f"{problem}. Pass the data that is needed to recreate it. Open a connection in "
+                "each step, or in one step that calls the others as STEP.function(...)"
+            ) from None
+        if not portable_pickle.import_cloudpickle():
+            raise EncodingError(
+                f"{problem}. A lambda, or a function or class that is defined inside a function, "
+                "needs cloudpickle. Run `pip install cloudpickle` where you push the workflow and "
+                "push it again, or move the function to the top level of a file"
+            ) from None
+        return _pickle(value, store, is_portable)
     finally:
         if output.file:
             output.file.close()
