@@ -347,9 +347,9 @@ def test_a_path_in_the_bundle_is_the_same_argument_on_each_node(monkeypatch, tmp
         monkeypatch.setenv("TUTTI_BUNDLE", bundle)
         digests.append(Identity(None).digest(path := Path(bundle, "rows.csv")))
         trees.append(
-            ArgumentCodec(store := BlobStore(), Origins(), Secrets(), for_steps=True).encode(
-                path, ANY
-            )
+            ArgumentCodec(
+                store := BlobStore(), Origins(), Secrets(), for_steps=True, keeps_types=True
+            ).encode(path, ANY)
         )
         assert Codec(store, trust=True).decode(trees[0], ANY) == path
     assert digests[0] == digests[1] != digests[2] and trees[0] == trees[1] != trees[2]

@@ -279,7 +279,10 @@ def call_directly(
         result = _call_until_done(function, args, kwargs)
         schema = result_schema(function, is_hint := _has_default(function, "hints_results"))
         codec = Codec(
-            _store, trust=True, names_paths=lambda: _has_default(function, "runs_in_project")
+            _store,
+            trust=True,
+            keeps_types=is_hint,
+            names_paths=lambda: _has_default(function, "runs_in_project"),
         )
         try:
             outputs = (hinted_outputs if is_hint else to_outputs)(

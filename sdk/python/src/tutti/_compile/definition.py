@@ -236,7 +236,7 @@ def _write_graph(
     hooks += [
         hook for node in nodes for hook in hook_nodes(node.options, arguments, node.location, node)
     ]
-    nodes = lower(nodes + hooks, list(arguments))
+    nodes = lower(nodes + hooks, list(arguments), edition.hints_results)
     entry, path = EntryModule.of(workflow), user_file_of(workflow.function.__module__)
     code = CodeReferences(
         edition.runs_in_project, workflow_module=entry.name or (path and module_of_file(path)[1])

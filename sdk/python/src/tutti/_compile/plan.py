@@ -48,9 +48,10 @@ from tutti._trace.expr import (
 from tutti._trace.graph import Node
 from tutti._trace.heap import objects_in
 from tutti._values.codec import Codec
+from tutti._values.converted import converted_classes
 from tutti._values.exact import EXACT
-from tutti._values.params import escape, literal_param, native_problem, tree_to_param
-from tutti._values.schema import Schema, optional
+from tutti._values.params import escaped, native_problem, tree_to_param
+from tutti._values.schema import ANY, Schema, optional
 from tutti.errors import EncodingError
 
 
@@ -113,13 +114,16 @@ class PlanWriter:
     The argument `name` of the methods is the preferred name for a new input.
     """
 
-    def __init__(self, node: Node, reads: Reads, gathered: dict[Node, set[Node]]) -> None:
+    def __init__(
+        self, node: Node, reads: Reads, gathered: dict[Node, set[Node]], keeps_types: bool
+    ) -> None:
         self.inputs: dict[str, Any] = {}
         self.ignored_inputs: list[str] = []
         self.gathers = False
         self.names: set[str] = set()  # The classes and functions that it needs.
         self.files: dict[str, bytes] = {}  # For the bundle.
         self._gathered = gathered
+        self._codec = Codec(keeps_types=keeps_types)
         # The number of each inline loop, by which a "variable" refers to the item of its "map".
         self._variables: dict[Node, int] = {}
         self._node = node
@@ -198,11 +202,16 @@ class PlanWriter:
     def _constant(self, expr: Expr, name: str) -> list[Any]:
         """Returns the plan of a constant, which becomes an input."""
         value, schema = constant_value(expr), expr.schema
+        # The schema of a NumPy scalar is that of the equal Python value.
+        if self._codec.keeps_types and any(
+            cls.__module__ == "numpy" for cls in converted_classes(value, schema)
+        ):
+            schema = ANY
         # If the engine's own type cannot hold the value, the optional type makes it a JSON string.
-        if native_problem(Codec().encode(value, schema), schema):
+        if native_problem(tree := self._codec.encode(value, schema), schema):
             schema = optional(schema)
         name = self._names.claim(name)
-        self.inputs[name] = literal_param(value, schema, exact=True)
+        self.inputs[name] = escaped(tree_to_param(tree, schema, self._codec, inline=True))
         return ["input", name, schema.to_json(), "trusted"]
 
     def _known(self, expr: Known, name: str) -> list[Any]:
@@ -216,7 +225,7 @@ class PlanWriter:
             tree = expr.codec.encode(expr.value, schema := Schema("pickle"))
         schema = optional(schema) if native_problem(tree, schema) else schema
         name, param = self._names.claim(name), tree_to_param(tree, schema, expr.codec, inline=False)
-        self.inputs[name] = param | {"value": escape(param["value"])}
+        self.inputs[name] = escaped(param)
         return ["input", name, schema.to_json(), "trusted"]
 
     def _leaf(self, leaf: Leaf, name: str) -> list[Any]:

@@ -184,6 +184,9 @@ class StepWriter:
                 for name in ("inline", "as_text", "whole_blobs", "is_hint")
                 if getattr(node, name)
             }
+            is_generated = node.kind in ("evaluate", "split")
+            if self._edition.hints_results and is_generated and not node.as_text:
+                flags["keeps_types"] = True
             param |= _text(plan_text(with_cache_key(plan | flags, node.options)))
 
     def _param(self, expr: Expr, node: Node) -> Json:
@@ -328,7 +331,7 @@ class StepWriter:
 
     def _python(self, node: Node) -> Json:
         """Writes a step that calls a function, or a generated step that only evaluates its plan."""
-        writer = PlanWriter(node, self._reads, self._gathered)
+        writer = PlanWriter(node, self._reads, self._gathered, self._edition.hints_results)
         plan: Json = {
             "args": writer.write_arguments(ignored_arguments(node.options)),
             "returns": node.schema.to_json(),

@@ -93,7 +93,7 @@ class CallCompiler:
         self._secrets = secrets
         # By whether the reader is a Python step.
         self._codecs = {
-            for_steps: ArgumentCodec(store, origins, secrets, for_steps)
+            for_steps: ArgumentCodec(store, origins, secrets, for_steps, edition.hints_results)
             for for_steps in (False, True)
         }
         self._bundle = params["bundle"].rpartition(":")[2]
@@ -147,7 +147,8 @@ class CallCompiler:
         hooks = list(hook_nodes(node.options, self._arguments, node.location, node))
         # `lower` adds a step if an argument must first be converted in Python, but a call can have
         # only one step.
-        if len(nodes := lower([node, *hooks], list(self._arguments))) > 1 + len(hooks):
+        nodes = lower([node, *hooks], list(self._arguments), self.edition.hints_results)
+        if len(nodes) > 1 + len(hooks):
             raise EncodingError(
                 "only a Python step can take such an argument. Pass plain data, such as a dict or a dataclass"
             )

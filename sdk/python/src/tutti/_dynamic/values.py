@@ -86,14 +86,27 @@ class _ArgumentEncoder(Encoder):
 
 class ArgumentCodec(Codec):
     def __init__(
-        self, store: BlobStore, origins: Origins, secrets: Secrets, for_steps: bool
+        self,
+        store: BlobStore,
+        origins: Origins,
+        secrets: Secrets,
+        for_steps: bool,
+        keeps_types: bool,
     ) -> None:
-        super().__init__(_CheckedStore(store, secrets), for_steps=for_steps, secrets=secrets)
+        super().__init__(
+            _CheckedStore(store, secrets),
+            for_steps=for_steps,
+            keeps_types=keeps_types,
+            secrets=secrets,
+        )
         self._origins = origins
 
     def encode_all(self, values: Iterable[Any], schema: Schema) -> list[Any]:
         encoder = _ArgumentEncoder(
-            packer := Packer(self.store, self.joins), self._for_steps, self.secrets
+            packer := Packer(self.store, self.joins),
+            self._for_steps,
+            self.secrets,
+            self.keeps_types,
         )
         encoder.origins = self._origins
         trees = [encoder.encode(value, schema) for value in values]

@@ -25,6 +25,7 @@ OUTPUT_ENCODER = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"))
 
 
 def result_outputs(result: Any, plan: dict[str, Any], codec: Codec) -> dict[str, Param]:
+    codec.keeps_types = "is_hint" in plan or "keeps_types" in plan
     if "split" in plan:
         from tutti._values.items import split
 

@@ -52,6 +52,7 @@ from tutti._values.codec import TAG, Codec, build_record
 from tutti._values.exact import EXACT, Table
 from tutti._values.params import exact_tree
 from tutti._values.project_paths import roots, with_bundle_paths
+from tutti._values.records import STATE
 from tutti._values.schema import ANY, Schema
 from tutti.errors import EncodingError
 
@@ -305,6 +306,8 @@ class Evaluator:
                 and TAG not in base.tree
                 and name in base.tree
             ):
+                if name in (real := base.tree.get(STATE, {}).get("fields", {})):
+                    return _Encoded(real[name], ANY, base.codec)
                 return _Encoded(base.tree[name], base.schema.fields[name], base.codec)
             base = base.codec.decode(base.tree, base.schema)
         is_key = (

@@ -12,6 +12,7 @@ the annotation does not, and records go through their constructors, which valida
 
 from __future__ import annotations
 
+import contextlib
 import importlib
 import json
 import sys
@@ -60,6 +61,7 @@ class Codec:
     - `joins` lets many small parts share a blob.
     - `keeps_fields` says that untrusted records were encoded from instances, so their constructors
       must not convert the fields a second time.
+    - `keeps_types` says that the annotations of a record do not convert its fields, as in edition 2.
     - `names_paths` returns True if a Path should travel without the content of its file.
 
     `stored_paths` and `losses` collect what the encoder reports.
@@ -73,6 +75,7 @@ class Codec:
         for_steps: bool = True,
         joins: bool = True,
         keeps_fields: bool = False,
+        keeps_types: bool = False,
         names_paths: Callable[[], bool] = lambda: False,
         secrets: Secrets | None = None,
     ) -> None:
@@ -82,6 +85,7 @@ class Codec:
         self._for_steps = for_steps
         self._zones: set[str] = set()
         self.joins = joins and for_steps
+        self.keeps_types = keeps_types
         self.trust = trust
         self.secrets = secrets or Secrets()
         self.stored_paths: set[str] = set()
@@ -101,7 +105,7 @@ class Codec:
     def encode_all(self, values: Iterable[Any], schema: Schema) -> list[Any]:
         """The values share their blobs, like the parts of one value."""
         packer = Packer(self._store, joins=self.joins) if self._store else None
-        encoder = Encoder(packer, self._for_steps, self.secrets)
+        encoder = Encoder(packer, self._for_steps, self.secrets, self.keeps_types)
         encoder.names_paths = self._names_paths
         trees = [encoder.encode(value, schema) for value in values]
         if packer:
@@ -203,6 +207,8 @@ class Codec:
             raise mismatch(tree, schema)
         items = dict(tree)
         state = items.pop(records.STATE, {})
+        if not isinstance(state, dict) or not isinstance(real := state.get("fields", {}), dict):
+            raise mismatch(tree, schema)
         if (
             (unknown := items.keys() - fields.keys())
             and schema.cls
@@ -211,13 +217,16 @@ class Codec:
             raise EncodingError(
                 f"{schema} has no field {min(unknown)}; its fields are {', '.join(fields)}"
             )
-        values = {name: self.decode(item, fields.get(name, ANY)) for name, item in items.items()}
+        values = {
+            name: self._decode_converted(real[name], item, fields.get(name, ANY))
+            if name in real
+            else self.decode(item, fields.get(name, ANY))
+            for name, item in items.items()
+        }
         if self._keeps_fields and not self.trust and schema.kind in ("dataclass", "pydantic"):
             record = records.rebuild_record(schema, values)
         else:
             record = build_record(schema, values, validate=not self.trust)
-        if not isinstance(state, dict):
-            raise mismatch(tree, schema)
         if schema.kind == "pydantic":
             record.model_fields_set.difference_update(state.get("unset", ()))
         # Without trust, the constructor has derived the attributes from the validated fields.
@@ -228,6 +237,21 @@ class Codec:
                 {name: self._decode_any(item) for name, item in state["attributes"].items()},
             )
         return record
+
+    def _decode_converted(self, real: Any, annotated: Any, schema: Schema) -> Any:
+        """Decodes a field that has a tree for its real value, and one for its annotated type.
+
+        Without trust, the annotation is a check. The real value then counts only if it equals the
+        checked one, as 70 equals 70.0.
+        """
+        if self.trust:
+            with contextlib.suppress(ImportError):  # A client need not have the steps' libraries.
+                return self._decode_any(real)
+        checked = self.decode(annotated, schema)
+        with contextlib.suppress(UntrustedValue, ImportError, TypeError, ValueError):
+            if ((value := self._decode_any(real)) == checked) is True:
+                return value
+        return checked
 
     def _decode_container(self, tree: Any, schema: Schema) -> Any:
         if schema.kind == "dict" and isinstance(tree, (dict, list)):

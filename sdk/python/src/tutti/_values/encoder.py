@@ -20,6 +20,7 @@ from typing import Any
 
 from tutti._values import formats, project_directory, records
 from tutti._values.atoms import ATOMS, is_rounded_as_float
+from tutti._values.converted import converted_classes, is_consumed
 from tutti._values.names import resolve
 from tutti._values.packing import Packer
 from tutti._values.plain import has_two_forms, plain_tree
@@ -51,13 +52,16 @@ class Encoder:
 
     `packer` stores the blobs, and is None where there can be none, as for a constant. `for_steps`
     means that the reader is a Python step, which *trusts* the tree and so may load pickles. Without
-    it, optional pickles and private attributes are left out.
+    it, optional pickles and private attributes are left out. With `keeps_types`, the fields of a
+    record arrive as they are, even if they differ from their annotations.
 
     Afterwards, `paths` has the files whose content was stored, `losses` describes what the tree
     lacks, and `zones` has the named time zones in it.
     """
 
-    def __init__(self, packer: Packer | None, for_steps: bool, secrets: Secrets) -> None:
+    def __init__(
+        self, packer: Packer | None, for_steps: bool, secrets: Secrets, keeps_types: bool
+    ) -> None:
         self.paths: list[str] = []
         self.losses: list[str] = []
         # Returns True if the reader has the same files, so that a Path needs only its name.
@@ -65,6 +69,7 @@ class Encoder:
         self.zones: set[str] = set()
         self._packer = packer
         self._for_steps = for_steps
+        self._keeps_types = keeps_types
         # True inside a tuple or set without an annotation. No annotation asks for a conversion
         # there, so a NumPy scalar keeps its type.
         self._is_inferred = False
@@ -201,11 +206,7 @@ class Encoder:
         self._open_records.add(id(value))
         was_inferred, self._is_inferred = self._is_inferred, False
         try:
-            extra = (value.model_extra or {}) if schema.kind == "pydantic" else {}
-            tree = self._encode_fields(
-                {name: getattr(value, name) for name in schema.names} | extra, schema
-            )
-            state = self._encode_state(value, schema)
+            tree = self._encode_instance(value, schema)
         # The exception travels up to the record at which the cycle starts, and that one is pickled.
         except _Cycle as cycle:
             if cycle.args != (id(value),):
@@ -214,7 +215,6 @@ class Encoder:
         finally:
             self._open_records.remove(id(value))
             self._is_inferred = was_inferred
-        tree |= {records.STATE: state} if state else {}
         if records.has_builtin_base(value, schema):
             return self._add_pickle(
                 tree,
@@ -222,6 +222,46 @@ class Encoder:
                 f"only the fields of {schema} are kept, without the content of its built-in base class",
             )
         return tree
+
+    def _encode_instance(self, record: Any, schema: Schema) -> dict[str, Any]:
+        """Returns the fields as they are annotated, and the state with all that they lack."""
+        extra = (record.model_extra or {}) if schema.kind == "pydantic" else {}
+        items = {name: getattr(record, name) for name in schema.names} | extra
+        converted = {
+            name: classes
+            for name, field in (schema.fields.items() if self._keeps_types else ())
+            if (classes := converted_classes(items[name], field))
+        }
+        consumed = [name for name, classes in converted.items() if is_consumed(classes)]
+        loss_count = len(self.losses)
+        try:
+            tree = self._encode_fields(items, schema)
+        except EncodingError:
+            untyped = schema._replace(args=(ANY,) * len(schema.args))
+            if not (self._keeps_types and self._for_steps) or consumed or schema == untyped:
+                raise
+            # A field has no annotated form, as with None for a `float`.
+            del self.losses[loss_count:]
+            return {TAG: untyped.to_json(), "value": self._encode_instance(record, untyped)}
+        state = self._encode_state(record, schema)
+        for name in converted:
+            if name in consumed or self._secrets.occur_in_tree(tree[name]):
+                continue
+            # For some values, such as the keys of a dict, only the conversion can travel.
+            with contextlib.suppress(EncodingError):
+                real = self._encode_real(items[name])
+                state.setdefault("fields", {})[name] = real
+        return tree | {records.STATE: state} if state else tree
+
+    def _encode_real(self, value: Any) -> Any:
+        """Encodes a field without its annotation. A constant has no blobs, but can hold a small pickle."""
+        try:
+            return self._encode_any(value)
+        except EncodingError:
+            if self._packer or not self._for_steps:
+                raise
+        ref = formats.write_optional_pickle(value, None, self._secrets)
+        return {TAG: _PICKLE.to_json(), "value": ref}
 
     def _encode_fields(self, items: dict[str, Any], schema: Schema) -> dict[str, Any]:
         tree, fields = {}, schema.fields
@@ -265,7 +305,7 @@ class Encoder:
         """Encodes an attribute that is not a field. A `Path` in it stays a name, because only a
         field can ask for the content of a file.
         """
-        inline = Encoder(None, self._for_steps, self._secrets)
+        inline = Encoder(None, self._for_steps, self._secrets, self._keeps_types)
         inline._open_records, inline.losses = self._open_records, self.losses
         try:
             tree = inline.encode(value, ANY)
@@ -276,7 +316,7 @@ class Encoder:
                 "value": formats.write_optional_pickle(value, self._packer, self._secrets),
             }
         # Private attributes are where objects keep credentials, and everyone who can view a run can read its blobs.
-        if self._secrets.occur_in(to_text(tree).encode(errors="replace")):
+        if self._secrets.occur_in_tree(tree):
             raise EncodingError("it contains a secret of the step")
         return tree
 

@@ -26,7 +26,7 @@ from tutti._values import formats
 from tutti._values.codec import Codec, to_text
 from tutti._values.exact import EXACT, Table, table_name, write_table
 from tutti._values.packing import Packer
-from tutti._values.plain import has_two_forms, plain_tree
+from tutti._values.plain import has_records, has_two_forms, plain_tree
 from tutti._values.records import with_field_names
 from tutti._values.schema import ANY, Schema
 from tutti._values.trees import SPILLED, TAG, UNANNOTATED, secret_error
@@ -219,7 +219,8 @@ def tree_to_param(tree: Any, schema: Schema, codec: Codec, inline: bool) -> Para
 
 def in_both_forms(tree: Any, schema: Schema, codec: Codec, inline: bool) -> tuple[Param, str]:
     """The parameter with the plain form of a tree, and the table with its exact form."""
-    plain = plain_tree(tree, schema) if has_two_forms(schema) else tree
+    has_state = has_two_forms(schema) or (codec.keeps_types and has_records(schema))
+    plain = plain_tree(tree, schema) if has_state else tree
     param = tree_to_param(plain, schema, codec, inline)
     if plain == tree:
         return param, ""
@@ -243,32 +244,24 @@ def escaped(param: Param) -> Param:
     return param | {"value": escape(param["value"])}
 
 
-def literal_param(
-    value: Any, schema: Schema, exact: bool = False, form: Callable[[Param], Param] = escaped
-) -> Param:
+def literal_param(value: Any, schema: Schema, form: Callable[[Param], Param] = escaped) -> Param:
     """Returns the parameter for a constant in a definition or a start request.
 
-    With `exact`, it has the exact form, which only a Python step can read. `form` protects dollar
-    signs, and is `escaped` or `as_literal`.
+    `form` protects dollar signs, and is `escaped` or `as_literal`.
     """
     if _uploaded_file(value, schema):
         return form({"type": "STRING", "value": value})
-    codec = Codec(for_steps=exact)
-    return form(
-        tree_to_param(
-            codec.encode(value, schema) if exact else codec.encode_plain(value, schema),
-            schema,
-            codec,
-            inline=True,
-        )
-    )
+    codec = Codec(for_steps=False)
+    return form(tree_to_param(codec.encode_plain(value, schema), schema, codec, inline=True))
 
 
-def literal_forms(value: Any, schema: Schema, for_steps: bool) -> tuple[Any, str]:
+def literal_forms(
+    value: Any, schema: Schema, for_steps: bool, keeps_types: bool = False
+) -> tuple[Any, str]:
     """The value of the parameter for a constant, and its table."""
     if _uploaded_file(value, schema):
         return value, ""
-    codec = Codec(for_steps=for_steps)
+    codec = Codec(for_steps=for_steps, keeps_types=keeps_types)
     param, table = in_both_forms(codec.encode(value, schema), schema, codec, inline=True)
     for loss in sorted(codec.losses):
         warnings.warn(loss, stacklevel=2)

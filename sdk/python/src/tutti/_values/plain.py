@@ -24,6 +24,10 @@ def has_two_forms(schema: Schema) -> bool:
     )
 
 
+def has_records(schema: Schema) -> bool:
+    return any(part.kind in RECORD_KINDS for part in schema.walk())
+
+
 def plain_tree(tree: Any, schema: Schema, keeps_extra_fields: bool = False) -> Any:
     """References to blobs are not copied, because a `Packer` may still complete them."""
     kind = schema.kind

@@ -7,6 +7,7 @@ import mmap
 import os
 import re
 from collections.abc import Iterable
+from typing import Any
 
 # As in runtime/base/masker.cpp.
 _MASKED_BYTES_MIN = 4
@@ -73,6 +74,10 @@ class Secrets:
         if self._patterns is None:
             self._patterns = {pattern for value in self._values for pattern in _spellings(value)}
         return any(data.find(pattern) >= 0 for pattern in self._patterns)
+
+    def occur_in_tree(self, tree: Any) -> bool:
+        """If so, the value must not also be pickled: the server masks secrets only in outputs."""
+        return self.occur_in(json.dumps(tree, ensure_ascii=False).encode(errors="replace"))
 
     def occur_in_file(self, path: str) -> bool:
         """The file must not be empty."""

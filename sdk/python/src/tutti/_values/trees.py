@@ -26,6 +26,13 @@ def to_text(tree: Any) -> str:
     return json.dumps(tree, ensure_ascii=False, separators=(",", ":"), allow_nan=False)
 
 
+def unannotated(tree: Any, is_converted: bool) -> dict[str, Any]:
+    """The entry of a table for a value that differs from its annotation. `tree` has the schema
+    `any`. With `is_converted`, the plain form has the annotated type.
+    """
+    return {TAG: UNANNOTATED, "value": tree, "converted": is_converted}
+
+
 def is_tagged_member(tree: Any) -> bool:
     return isinstance(tree, dict) and tree.get(TAG) == MEMBER and "value" in tree
 
