@@ -1,11 +1,20 @@
 """In edition 2, a value that differs from its annotation arrives as in the code without decorators."""
 
+import collections
+import dataclasses
+import json
 import random
 import re
 
 import pytest
 import undecorated
 from harness import PATIENCE
+
+from tutti._values.annotations import schema_of_type
+from tutti._values.codec import Codec
+from tutti._values.hints import hinted_outputs
+from tutti._values.secrets import Secrets
+from tutti._values.store import BlobStore
 
 # Each annotation, with values that plain Python accepts for it.
 LEAVES = [
@@ -161,3 +170,22 @@ def test_other_step_types_and_edition_1_get_the_annotated_type(node, project, ed
     run = node.start(project(source, edition=edition))
     assert re.findall(r"[\d.]+", run.result(PATIENCE)) == [elevation] * 2
     assert run.outputs()["setting"]["value"] == '{"elevation":70.0}'
+
+
+def test_whole_numbers_do_not_enlarge_a_long_constant(project):
+    source = HEAD + "def main():\n    return show([Setting(70) for _ in range(1000)])"
+    assert len(json.dumps(project(source, edition=2).definition())) < 30_000
+
+
+@dataclasses.dataclass
+class Request:
+    headers: dict[str, str]
+
+
+@pytest.mark.parametrize("annotation", [dict[str, str], Request])
+def test_a_value_with_a_secret_is_converted_and_not_pickled(annotation, tmp_path):
+    headers = collections.OrderedDict(token="hunter22")
+    value = Request(headers) if annotation is Request else headers
+    codec = Codec(BlobStore(str(tmp_path)), keeps_types=True, secrets=Secrets([b"hunter22"]))
+    outputs = hinted_outputs(value, schema_of_type(annotation), codec, inline=False)
+    assert list(outputs) == ["value"]

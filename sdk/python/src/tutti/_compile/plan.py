@@ -47,11 +47,12 @@ from tutti._trace.expr import (
 )
 from tutti._trace.graph import Node
 from tutti._trace.heap import objects_in
-from tutti._values.codec import Codec
+from tutti._values.codec import Codec, to_text
 from tutti._values.converted import converted_classes
 from tutti._values.exact import EXACT
 from tutti._values.params import escaped, native_problem, tree_to_param
-from tutti._values.schema import ANY, Schema, optional
+from tutti._values.records import STATE
+from tutti._values.schema import ANY, FLOAT, INT, Schema, optional
 from tutti.errors import EncodingError
 
 
@@ -106,6 +107,12 @@ def _mark_zipped_results(args: Expr, plan: list[Any]) -> None:
                     and not all(part.loop in objects_in(other, _inputs) for other in args.parts)
                 ):
                     part_plan[1]["zipped"] = True
+
+
+def _with_any_numbers(schema: Schema) -> Schema:
+    if schema in (INT, FLOAT):
+        return ANY
+    return schema._replace(args=tuple(map(_with_any_numbers, schema.args)))
 
 
 class PlanWriter:
@@ -207,6 +214,10 @@ class PlanWriter:
             cls.__module__ == "numpy" for cls in converted_classes(value, schema)
         ):
             schema = ANY
+        # Only this step reads the constant, so a number needs no annotated form beside its real
+        # one. Both would make a long list of records too large for the definition.
+        if self._codec.keeps_types and STATE in to_text(self._codec.encode(value, schema)):
+            schema = _with_any_numbers(schema)
         # If the engine's own type cannot hold the value, the optional type makes it a JSON string.
         if native_problem(tree := self._codec.encode(value, schema), schema):
             schema = optional(schema)
