@@ -127,13 +127,16 @@ def test_the_examples_announce_only_what_they_have_published(node, database):
     "call",
     ["export_table, connection: events", "copy_table, copy: {from: {connection: events}}"],
 )
-def test_a_template_exports_a_table_as_a_file_of_the_run(node, database, call):
+def test_a_template_exports_a_table_as_a_file_of_the_run(node, database, call, tmp_path):
     database.execute("insert into events values ('2026-01-06')")
     node.run(
         workflow("exported", f"id: a, type: {call}, table: events, format: csv"),
         "-p",
         "TARGET_RUN_DATE=20260106",
+        "--download",
+        tmp_path / "saved",
     )
+    assert [path.name for path in tmp_path.glob("saved/**/*.csv")] == ["events-20260106.csv"]
     (file,) = json.loads(node.tutti("run", "files", "exported").stdout)["files"]
     assert file["name"] == "events-20260106.csv"
     assert b"2026-01-06" in node.call("GET", file["url"], base="").body

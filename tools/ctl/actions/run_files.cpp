@@ -3,6 +3,7 @@
 #include "tools/ctl/actions/project_files.hpp"
 #include "tools/ctl/api/blobs.hpp"
 #include "tools/ctl/api/start_run.hpp"
+#include "tools/ctl/api/template_calls.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -78,6 +79,21 @@ result<json_value> list_run_files(const invocation& call, const server_link& lin
   return json_value(boost::json::object{{"files", std::move(files)}});
 }
 
+// NOLINTNEXTLINE(misc-no-recursion): the nesting of calls is limited
+status add_files_of_calls(const server_link& link, const std::string& run,
+                          const std::string& step_id, const std::string& prefix,
+                          boost::json::array& files) {
+  const auto calls = TUTTI_TRY(find_template_calls(link, run, step_id));
+  for (const auto& [id, jobs] : calls) {
+    const auto path = prefix + id + "/";
+    const auto response = TUTTI_TRY(link.get(jobs.path() + "/files"));
+    for (const auto& file : elements_of(response, "files"))
+      files.emplace_back(file).at("step_id") = path + text_of(file, "step_id");
+    TUTTI_TRY(add_files_of_calls(link, jobs.path(), "", path, files));
+  }
+  return unit{};
+}
+
 status write_run_file(const server_link& link, const json_value& file, std::ostream& out) {
   return download_blob(link, text_of(file, "url"), number_of(file, "size"), text_of(file, "sha256"),
                        out);
@@ -110,6 +126,8 @@ exit_code download_run_files(const invocation& call, const server_link& link, co
   if (!response)
     return report(call, response.error());
   auto files = elements_of(*response, "files");
+  if (const auto added = add_files_of_calls(link, run.path(), "", "", files); !added)
+    return report(call, added.error());
   if (const auto saved = save_run_files(call, link, files, directory, true); !saved)
     return report(call, saved.error());
   const auto count = std::count_if(files.begin(), files.end(), [](const json_value& file) {

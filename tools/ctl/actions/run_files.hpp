@@ -12,6 +12,12 @@ namespace tutti::ctl {
 result<json_value> list_run_files(const invocation& call, const server_link& link,
                                   const std::string& run_target);
 
+/// Appends the files of the steps inside the run's template calls, or only inside the call
+/// `step_id`. Their `step_id` becomes a path that starts with `prefix`.
+status add_files_of_calls(const server_link& link, const std::string& run,
+                          const std::string& step_id, const std::string& prefix,
+                          boost::json::array& files);
+
 status write_run_file(const server_link& link, const json_value& file, std::ostream& out);
 
 /// Saves the files, except links, as `DIRECTORY/NAME`, or with `by_step` as `DIRECTORY/STEP/NAME`.

@@ -1,6 +1,5 @@
 #include "config/options/values.hpp"
 #include "tools/ctl/actions/run_files.hpp"
-#include "tools/ctl/api/template_calls.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 
@@ -26,21 +25,6 @@ status check_files_flags(const arguments& args, const address& target) {
     return bad_request("--attempt requires a STEP");
   if (args.has("download") && args.text("download").empty())
     return bad_request("--download: must be a directory, or - for standard output");
-  return unit{};
-}
-
-// NOLINTNEXTLINE(misc-no-recursion): the nesting of calls is limited
-status add_files_of_calls(const server_link& link, const std::string& run,
-                          const std::string& step_id, const std::string& prefix,
-                          boost::json::array& files) {
-  const auto calls = TUTTI_TRY(find_template_calls(link, run, step_id));
-  for (const auto& [id, jobs] : calls) {
-    const auto path = prefix + id + "/";
-    const auto response = TUTTI_TRY(link.get(jobs.path() + "/files"));
-    for (const auto& file : elements_of(response, "files"))
-      files.emplace_back(file).at("step_id") = path + text_of(file, "step_id");
-    TUTTI_TRY(add_files_of_calls(link, jobs.path(), "", path, files));
-  }
   return unit{};
 }
 
