@@ -54,8 +54,8 @@ lines engine_lines() {
      integer<self>("queued-starts-max", &self::queued_starts_max, {1, 100'000'000},
                    "Maximum number of queued runs. Further start requests are rejected.")},
     {scope::live, integer<self>("leaf-steps-max", &self::leaf_steps_max, {1, 1'000'000'000},
-                                "Maximum number of leaf steps in an instance, including its loops "
-                                "and subworkflows. An instance that exceeds it is stopped.")},
+                                "Maximum number of leaf steps in a run, including its loops "
+                                "and subworkflows. A run that exceeds it is stopped.")},
     {scope::live, integer<self>("nesting-depth-max", &self::depth_max, {2, 100},
                                 "Maximum nesting depth of loops.")},
     {scope::live, integer<self>("run-params-max", &self::run_params_max, {0, 10'000},

@@ -118,11 +118,11 @@ std::string_view strict_only_field(const entry& item) {
 std::string reason_for_param(const shaped_key& key, const entry& item, const node& map,
                              bool is_in_job, const reading& in) {
   if (key.is_strict_only)
-    return "this setting requires the strict format (tutti: 1), so here it is an ordinary param "
+    return "this setting requires the strict format (tutti: 2), so here it is an ordinary param "
            "and has NO effect; if a param is meant, put a type in its key";
   // Release 0.3.0 read this map as a param.
   if (key.home == member_home::hooks && item.value.find("attach") && !item.value.find("type"))
-    return "attach next to mail requires the strict format (tutti: 1), so this map is an ordinary "
+    return "attach next to mail requires the strict format (tutti: 2), so this map is an ordinary "
            "param and there is NO hook; write mail: {to: ADDRESS, attach: STEP}";
   const auto is_job_hook = key.home == member_home::hooks && is_in_job;
   if (is_job_hook && in.job_depth > 1)
@@ -142,7 +142,7 @@ std::string reason_for_param(const shaped_key& key, const entry& item, const nod
            "to those jobs; to apply it to all jobs, remove the aliases";
   if (const auto field = strict_only_field(item); !field.empty() && !in.in_defaults)
     return std::string{field}
-           + " requires the strict format (tutti: 1), so this map is an ordinary param, and NONE "
+           + " requires the strict format (tutti: 2), so this map is an ordinary param, and NONE "
              "of its settings apply";
   return {};
 }

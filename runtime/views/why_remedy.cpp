@@ -142,7 +142,7 @@ status add_permit_remedy(json::object& out, const shard_reader& from, const atte
                           + " --max-slots " + std::to_string(limit));
     return ok;
   }
-  offer(out, "permits " + shell_operand(tag) + " " + std::to_string(limit),
+  offer(out, "limit set " + shell_operand(tag) + " " + std::to_string(limit),
         "Raise the limit to " + std::to_string(limit), "POST", "/api/v3/tag-permits");
   out["action"].as_object()["body"] = json::object{{"tag", text(tag)}, {"max_allowed", limit}};
   return ok;

@@ -162,7 +162,7 @@ TEST_CASE("B10: a job that says so is not tried again") {
   w.pod("a", phase::created);
   w.pod("a", phase::failed, "exit code 1", no_retry);
   CHECK(w.attempts("a") == "#1 FATALLY_FAILED");
-  CHECK(w.step_tells("a", "exit code 1; the job marked the failure as non-retryable"));
+  CHECK(w.step_tells("a", "exit code 1; the step marked the failure as non-retryable"));
   w.push(one_job());
   w.start();
   job_update how;

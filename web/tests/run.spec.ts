@@ -29,7 +29,7 @@ test('a run says why it waits, its buttons end each wait, and a stop asks first'
   await button(page, 'Start').click();
   await page.getByRole('note').getByRole('button', { name: 'Resume', exact: true }).click();
   await button(page, 'Resume and run the queue').click();
-  await expect(page.getByRole('note')).toContainText('tutti permits run_gate 1');
+  await expect(page.getByRole('note')).toContainText('tutti limit set run_gate 1');
   await expect(page.getByRole('group', { name: 'Graph' })).toContainText('for limit');
   await expectAccessible(page, { always: true });
 

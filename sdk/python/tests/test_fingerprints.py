@@ -106,7 +106,7 @@ def test_the_warning_names_the_steps_that_run_edited_code(node, tmp_path, monkey
     run, (warning,) = restart(
         node, tmp_path, monkeypatch, "edited_helper", FIXED.replace('"!"', '"?"')
     )
-    assert "changes the completed steps [child, each_item], but they keep their results" in warning
+    assert "changes the completed steps [child, each_item] or a file" in warning
     assert "rows of orders!" in run.result()[0]
 
 

@@ -78,7 +78,7 @@ void step_processor::on_call_turn(const past_step_checked& response) {
     step_attempt{*this}.warn(
       warning_reason::call_order,
       fmt::format("The subworkflow has depends_on_past, and starts before that of run {}, "
-                  "which has an earlier date. The step cannot wait for that instance, because "
+                  "which has an earlier date. The step cannot wait for that run, because "
                   "{}. Set depends_on_past on the calling step of the top-level workflow",
                   response.instance_id, response.failure));
   state.turn = call_turn::reached;

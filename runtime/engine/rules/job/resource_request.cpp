@@ -203,7 +203,7 @@ std::string resource_warning(const model::step& step, const model::param_map& pa
     return {};
   if (request_entries(step, params).empty())
     return "job_resources is an ordinary param here and reserves nothing; to reserve resources, "
-           "use the strict format (tutti: 1) and a map with only cpus, memory_mb and gpus";
+           "use the strict format (tutti: 2) and a map with only cpus, memory_mb and gpus";
   if (const auto request = resource_request_of(step, params);
       request && request->gpus > 0 && entries_of_setting(params.find("python"))["reuse"] == "true")
     return "python.reuse has no effect: a step with GPUs starts a new interpreter";

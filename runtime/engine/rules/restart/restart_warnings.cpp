@@ -88,8 +88,8 @@ private:
         "The params [{2}] have changed, but the completed work of the steps [{0}] used the old "
         "values and is kept. To run them again, restart them by name or from the beginning.");
     add(kept & diff_.edited,
-        "Version {1} changes the completed steps [{0}], but they keep their results. To run them "
-        "again, restart them by name or from the beginning.");
+        "Version {1} changes the completed steps [{0}] or a file in their bundle, but they keep "
+        "their results. To run them again, restart them by name or from the beginning.");
     const auto calls
       = continued.where([&](auto at) { return steps_[at].job_template.has_value(); });
     add(calls & diff_.edited_loops,

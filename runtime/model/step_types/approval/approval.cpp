@@ -254,7 +254,7 @@ descriptor describe() {
             .help = "Values to ask for, by name: a type, or a map with `type`, `description`, "
                     "`default` and `choices`"},
            {.name = "timeout",
-            .help = "How long to wait, such as `4h`. Default: the job's `timeout`"},
+            .help = "How long to wait, such as `4h`. Default: the step's `timeout`"},
            {.name = "on_timeout",
             .help = "The outcome if nobody answers in time",
             .default_value = value{std::string{"reject"}},

@@ -63,7 +63,7 @@ void fail_by_job(step_attempt attempt, const std::string& why, failure_info info
   const auto* retry = artifact ? std::get_if<model::retry_artifact>(&artifact->v) : nullptr;
   if (!retry || retry->retryable)
     return attempt.fail(model::step_status::user_failed, why, std::move(info));
-  attempt.fail_at_once(why + "; the job marked the failure as non-retryable", std::move(info));
+  attempt.fail_at_once(why + "; the step marked the failure as non-retryable", std::move(info));
 }
 
 void take_outputs_of_failure(step_attempt attempt, const std::string& outputs_json,
