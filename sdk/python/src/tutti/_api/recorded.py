@@ -46,7 +46,11 @@ def sleep(duration: float | dt.timedelta) -> None:
 
 
 def savepoint() -> None:
-    """In a dynamic workflow, declares that no later cleanup undoes the calls so far, so that a restart keeps them even after a cleanup."""
+    """Makes a restart of a dynamic workflow keep the calls so far.
+
+    A cleanup, such as a call in `finally`, may have undone earlier calls, so a restart repeats
+    them. It does not repeat the calls before a savepoint.
+    """
     if run := dynamic_run():
         run.savepoint()
     else:
