@@ -33,7 +33,6 @@ def environment(packages, tmp_path_factory):
         directory / "bin/python",
         "install",
         "--no-index",
-        "--no-deps",
         *packages.glob("tutti_server-*.whl"),
         *packages.glob("tutti_workflows-*.whl"),
     )
