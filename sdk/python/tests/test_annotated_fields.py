@@ -1,6 +1,5 @@
-"""In edition 2, a value that differs from its annotation arrives as in the code without decorators."""
+"""What the annotations of results and fields convert in edition 2, and what arrives as it is."""
 
-import collections
 import dataclasses
 import json
 import random
@@ -16,19 +15,14 @@ from tutti._values.hints import hinted_outputs
 from tutti._values.secrets import Secrets
 from tutti._values.store import BlobStore
 
-# Each annotation, with values that plain Python accepts for it.
+# Each annotation of a field, with values that arrive as they are.
 LEAVES = [
-    ("float", ["70", "True", "2**53 + 1", "None", "np.float64(1.5)", "Decimal('0.1')", "1.5"]),
+    ("float", ["70", "True", "2**53 + 1", "None", "np.float64(1.5)", "1.5"]),
     ("int", ["True", "np.int32(4)", "Level.LOW", "2.0", "3"]),
     ("str", ["Color.RED", "Path('a.csv')", "'a'"]),
-    ("Path", ["'a.csv'"]),
     ("Level", ["1", "Level.LOW"]),
-    ("bytes", ["bytearray(b'a')"]),
     ("date", ["datetime(2026, 1, 5)", "'2026-01-05'"]),
-    ("tuple[int, int]", ["[1, 2]", "Pair(1, 2)"]),
-    ("Pair", ["(1, 2)", "Pair(1, 2)"]),
-    ("list[int]", ["(1, 2)", "range(2)", "{1}"]),
-    ("dict[str, int]", ["Counter('aab')"]),
+    ("Pair", ["Pair(1, 2)"]),
 ]
 CONTAINERS = [
     ("list[{}]", "[{}]"),
@@ -37,7 +31,7 @@ CONTAINERS = [
     ("Optional[{}]", "{}"),
 ]
 # A class with the field `x`, and an instance with the value.
-RECORDS = [
+CLASSES = [
     ("@dataclass\nclass {name}:\n    x: {type}", "{name}({value})"),
     ("@dataclass(frozen=True, slots=True)\nclass {name}:\n    x: {type}", "{name}({value})"),
     (
@@ -46,9 +40,9 @@ RECORDS = [
     ),
     ("@dataclass\nclass {name}(Generic[T]):\n    x: {type}", "{name}[float]({value})"),
     ("class {name}(NamedTuple):\n    x: {type}", "{name}({value})"),
-    ("class {name}(TypedDict):\n    x: {type}", "{name}(x={value})"),
     ("class {name}(BaseModel):\n    x: {type} = {value}", "{name}()"),
 ]
+RECORDS = [*CLASSES, ("class {name}(TypedDict):\n    x: {type}", "{name}(x={value})")]
 HEAD = """
 import enum
 from collections import Counter
@@ -83,15 +77,15 @@ def generate(seed):
     rng, classes = random.Random(seed), []
     annotation, values = rng.choice(LEAVES[:2] + LEAVES)
     value = rng.choice(values)
-    for depth in range(rng.randrange(4)):
-        if rng.random() < 0.35:
-            outer, wrapped = rng.choice(CONTAINERS)
+    layers = [rng.choice(CONTAINERS + RECORDS) for _ in range(rng.randrange(3))]
+    layers.insert(rng.randrange(len(layers) + 1), rng.choice(CLASSES))
+    for depth, (outer, wrapped) in enumerate(layers):
+        if (outer, wrapped) in CONTAINERS:
             annotation, value = outer.format(annotation), wrapped.format(value)
         else:
             parts = {"name": f"R{seed}_{depth}", "type": annotation, "value": value}
-            definition, instance = rng.choice(RECORDS)
-            classes.append(definition.format(**parts))
-            annotation, value = parts["name"], instance.format(**parts)
+            classes.append(outer.format(**parts))
+            annotation, value = parts["name"], wrapped.format(**parts)
     result = f" -> {annotation}" if rng.random() < 0.8 else ""
     step = f"@tutti.step\ndef make{seed}(){result}:\n    return {value}\n"
     return "\n".join([*classes, step]), value
@@ -124,6 +118,38 @@ def test_generated_constants_and_results_in_a_run(node, project, dynamic):
     assert run.result(PATIENCE) == expected(source)
 
 
+# An annotation, a value, and how release 0.5.0 passes the value on as a result and as a field.
+CONVERSIONS = [
+    ("Path", "'a.csv'", "'a.csv'", "PosixPath('a.csv')"),
+    ("float", "Decimal('1.5')", "Decimal('1.5')", "1.5"),
+    ("bytes", "bytearray(b'a')", "bytearray(b'a')", "b'a'"),
+    ("tuple[int, int]", "[1, 2]", "[1, 2]", "(1, 2)"),
+    ("tuple[float, float]", "Pair(1.5, 2.5)", "(1.5, 2.5)", "(1.5, 2.5)"),
+    ("Pair", "(1.5, 2.5)", "Pair(a=1.5, b=2.5)", "Pair(a=1.5, b=2.5)"),
+    ("set[int]", "[1]", "[1]", "{1}"),
+    ("dict", "Counter('a')", "{'a': 1}", "{'a': 1}"),
+]
+
+
+@pytest.mark.parametrize(("annotation", "value", "result", "field"), CONVERSIONS)
+def test_conversions_that_give_a_value_other_methods(project, annotation, value, result, field):
+    source = f"""{HEAD}
+@dataclass
+class Box:
+    x: {annotation}
+    count: float
+@tutti.step
+def bare() -> {annotation}:
+    return {value}
+@tutti.step
+def boxed() -> Box:
+    return Box({value}, 70)
+def main():
+    return [repr(bare()), repr(boxed())]
+"""
+    assert project(source, edition=2)() == [result, f"Box(x={field}, count=70)"]
+
+
 ROUTES = """
 @tutti.step
 def setting() -> Setting:
@@ -135,32 +161,59 @@ def pairs() -> list[Pair]:
 def speeds() -> list[float]:
     return [3, 4.0]
 @tutti.step
-def rows() -> list[dict[str, float]]:
-    return [{"a": 1}, {"a": 1.0}]
+def settings() -> list[Setting]:
+    return [Setting(70), Setting(None)]
+@dataclass
+class Route:
+    stops: tuple[float, ...]
+    length: float
 @tutti.workflow(edition=2)
 def child(value: Setting) -> str:
     return show(value)
+"""
+FIELDS = """
 def main():
     made = setting()
     return [
         show([made.elevation, f"{made.elevation}", Setting(made.elevation), Pair(1, made)]),
-        [show((item, item.elevation)) for item in [Setting(70), Setting(70.0)]],
-        [show(item) for item in tutti.each([Pair(1, 2)])],
-        [show(item) for item in tutti.each([made, Setting(1)])],
-        [show((item, item.a)) for item in pairs()],
-        [show(item) for item in speeds()],
-        [show(item) for item in rows()],
         child(Setting(70)),
         child(made),
-        show(tutti.repeat(lambda state: setting(), Setting(1), until=lambda state: state.elevation > 1)),
+        show(Route([1, 2.5], Decimal("1.5"))),
+    ]
+"""
+LOOPS = """
+def main():
+    return [
+        [show(item) for item in speeds()],
+        [show(item) for item in pairs()],
+        [show(item) for item in settings()],
+        [show(item) for item in tutti.each([Setting(70)])],
+        [show(tutti.repeat(lambda _: setting(), Setting(1), until=lambda s: s.elevation > 1))],
     ]
 """
 
 
 @pytest.mark.parametrize("dynamic", [False, True])
-def test_fields_loops_and_subworkflows(node, project, dynamic):
-    run = node.start(project(HEAD + ROUTES, edition=2, dynamic=dynamic))
-    assert run.result(PATIENCE) == expected(HEAD + ROUTES)
+def test_fields_constants_and_subworkflows(node, project, dynamic):
+    run = node.start(project(HEAD + ROUTES + FIELDS, edition=2, dynamic=dynamic))
+    kept = expected(HEAD + ROUTES + FIELDS)[:-1]
+    assert run.result(PATIENCE) == [*kept, "Route(stops=(1, 2.5), length=1.5)"]
+
+
+def test_a_traced_loop_converts_its_items_and_state(node, project):
+    run = node.start(project(HEAD + ROUTES + LOOPS, edition=2, dynamic=False))
+    assert run.result(PATIENCE) == [
+        ["3.0", "4.0"],
+        ["Pair(a=1.0, b=2.5)"],
+        ["Setting(elevation=70.0)", "Setting(elevation=None)"],
+        ["Setting(elevation=70.0)"],
+        ["Setting(elevation=70.0)"],
+    ]
+
+
+def test_a_loop_over_floats_needs_no_generated_step(project):
+    source = HEAD + ROUTES + "def main():\n    for speed in speeds():\n        show(speed)"
+    assert '"id": "items' not in json.dumps(project(source, edition=2).definition())
 
 
 @pytest.mark.parametrize(("edition", "elevation"), [(1, "70.0"), (2, "70")])
@@ -177,15 +230,17 @@ def test_whole_numbers_do_not_enlarge_a_long_constant(project):
     assert len(json.dumps(project(source, edition=2).definition())) < 30_000
 
 
+class Token(str):
+    pass
+
+
 @dataclasses.dataclass
 class Request:
-    headers: dict[str, str]
+    token: str
 
 
-@pytest.mark.parametrize("annotation", [dict[str, str], Request])
-def test_a_value_with_a_secret_is_converted_and_not_pickled(annotation, tmp_path):
-    headers = collections.OrderedDict(token="hunter22")
-    value = Request(headers) if annotation is Request else headers
+def test_a_field_with_a_secret_is_converted_and_not_pickled(tmp_path):
     codec = Codec(BlobStore(str(tmp_path)), keeps_types=True, secrets=Secrets([b"hunter22"]))
-    outputs = hinted_outputs(value, schema_of_type(annotation), codec, inline=False)
-    assert list(outputs) == ["value"]
+    value = Request(Token("hunter22"))
+    outputs = hinted_outputs(value, schema_of_type(Request), codec, inline=False)
+    assert list(outputs) == ["value", "token"]

@@ -282,6 +282,7 @@ def call_directly(
             _store,
             trust=True,
             keeps_types=is_hint,
+            allows_any_fields=is_hint,
             names_paths=lambda: _has_default(function, "runs_in_project"),
         )
         try:

@@ -61,9 +61,9 @@ from tutti._trace.graph import REMOTE_OPTIONS, Kind, Node
 from tutti._values.codec import Codec, build_record, to_text
 from tutti._values.exact import EXACT, LOOP_TABLE_CHARS_MAX, table_name
 from tutti._values.hints import matches
-from tutti._values.items import may_be_converted, split
+from tutti._values.items import split
 from tutti._values.params import in_both_forms, literal_forms, param_name, tree_to_param
-from tutti._values.plain import has_records, has_two_forms
+from tutti._values.plain import has_two_forms
 from tutti._values.schema import ANY, BOOL, FLOAT, NONE, STR, Schema, list_of
 from tutti._values.signature import argument_schemas, workflow_schemas
 from tutti.errors import DefinitionError, EncodingError
@@ -456,7 +456,9 @@ class _Lowering:
         return inserted
 
     def _reads_exact_items(self, loop: Node, index: int) -> bool:
-        """Whether a step reads the exact Python form of the loop's items, if they have one."""
+        """Whether a step needs the exact Python form of the loop's items, and so needs
+        their table.
+        """
         # Other step types read a scalar item as it is, and any other through a step that converts it.
         readers = (
             node
@@ -464,7 +466,9 @@ class _Lowering:
             if node.kind not in ("job", "wait_for", "announce") or not loop.items[index].is_scalar
         )
         parts = (part for node in readers for expr in node.args.values() for part in expr.walk())
-        return any(isinstance(part, Item) and part == Item(loop, index) for part in parts)
+        return has_two_forms(loop.items[index]) and any(
+            isinstance(part, Item) and part == Item(loop, index) for part in parts
+        )
 
     def _items(self, expr: Expr, loop: Node, index: int) -> Expr:
         """Lowers one list of a `foreach`, and notes in `loop.item_tables` where its exact forms
@@ -480,13 +484,10 @@ class _Lowering:
             return expr
         # The engine's arrays hold only scalars, so any other item is a JSON string.
         array = list_of(item if item.is_scalar else STR)
-        may_differ = (
-            self._keeps_types and may_be_converted(item) and (expr.has_hint or has_records(item))
-        )
-        needs_table = (has_two_forms(item) or may_differ) and self._reads_exact_items(loop, index)
+        needs_table = self._reads_exact_items(loop, index)
         if is_constant(expr):
             values, table = split(
-                constant_value(expr), item, Codec(keeps_types=self._keeps_types), needs_table
+                constant_value(expr), item, Codec(allows_any_fields=self._keeps_types), needs_table
             )
             if len(table) <= LOOP_TABLE_CHARS_MAX:
                 loop.item_tables[index] = table_literal(table)
@@ -498,10 +499,10 @@ class _Lowering:
         inserted.node.is_named_last = is_constant(expr) or (
             item.is_scalar and expr.schema == array and is_computable(expr)
         )
-        loop.item_tables[index] = inserted if has_two_forms(item) or needs_table else NO_TABLE
+        loop.item_tables[index] = inserted if has_two_forms(item) else NO_TABLE
         return inserted
 
 
 def lower(nodes: list[Node], arguments: list[str], keeps_types: bool) -> list[Node]:
-    """With `keeps_types`, Python steps get fields and items that differ from their annotations as they are."""
+    """With `keeps_types`, the numbers and strings in a constant record keep their types."""
     return _Lowering(nodes, arguments, keeps_types).run()

@@ -20,6 +20,7 @@ runtime/views/values/step_values.cpp reads them too, to show the arguments of a 
 
 from __future__ import annotations
 
+import contextlib
 import json
 from typing import Any
 
@@ -48,11 +49,11 @@ from tutti._trace.expr import (
 from tutti._trace.graph import Node
 from tutti._trace.heap import objects_in
 from tutti._values.codec import Codec, to_text
-from tutti._values.converted import converted_classes
 from tutti._values.exact import EXACT
 from tutti._values.params import escaped, native_problem, tree_to_param
-from tutti._values.records import STATE
+from tutti._values.plain import has_records
 from tutti._values.schema import ANY, FLOAT, INT, Schema, optional
+from tutti._values.trees import REAL, TAG
 from tutti.errors import EncodingError
 
 
@@ -109,6 +110,12 @@ def _mark_zipped_results(args: Expr, plan: list[Any]) -> None:
                     part_plan[1]["zipped"] = True
 
 
+def _is_loop_state(leaf: Leaf) -> bool:
+    if isinstance(leaf, Item):
+        return leaf.loop.kind == "while"
+    return isinstance(leaf, Output) and leaf.node.kind == "while"
+
+
 def _with_any_numbers(schema: Schema) -> Schema:
     if schema in (INT, FLOAT):
         return ANY
@@ -130,7 +137,7 @@ class PlanWriter:
         self.names: set[str] = set()  # The classes and functions that it needs.
         self.files: dict[str, bytes] = {}  # For the bundle.
         self._gathered = gathered
-        self._codec = Codec(keeps_types=keeps_types)
+        self._codec = Codec(keeps_types=keeps_types, allows_any_fields=keeps_types)
         # The number of each inline loop, by which a "variable" refers to the item of its "map".
         self._variables: dict[Node, int] = {}
         self._node = node
@@ -209,15 +216,15 @@ class PlanWriter:
     def _constant(self, expr: Expr, name: str) -> list[Any]:
         """Returns the plan of a constant, which becomes an input."""
         value, schema = constant_value(expr), expr.schema
-        # The schema of a NumPy scalar is that of the equal Python value.
-        if self._codec.keeps_types and any(
-            cls.__module__ == "numpy" for cls in converted_classes(value, schema)
-        ):
-            schema = ANY
         # Only this step reads the constant, so a number needs no annotated form beside its real
         # one. Both would make a long list of records too large for the definition.
-        if self._codec.keeps_types and STATE in to_text(self._codec.encode(value, schema)):
-            schema = _with_any_numbers(schema)
+        if self._codec.keeps_types and REAL in to_text(self._codec.encode(value, schema)):
+            # A tag would stand for a value that the annotation must convert, such as a Decimal.
+            with contextlib.suppress(EncodingError):
+                if TAG not in to_text(
+                    self._codec.encode(value, loose := _with_any_numbers(schema))
+                ):
+                    schema = loose
         # If the engine's own type cannot hold the value, the optional type makes it a JSON string.
         if native_problem(tree := self._codec.encode(value, schema), schema):
             schema = optional(schema)
@@ -246,6 +253,9 @@ class PlanWriter:
         Anything else becomes an input.
         """
         schema, flags = leaf.schema.to_json(), ["trusted"] if not is_untrusted(leaf) else []
+        # The engine copies the state of a loop from the result of a step, so its reader converts it.
+        if self._codec.keeps_types and _is_loop_state(leaf) and has_records(leaf.schema):
+            flags.append("converted")
         if isinstance(leaf, Item) and leaf.loop in self._columns:
             return ["item", [leaf.loop.id, leaf.loop.item_names[leaf.index]], schema, *flags]
         if isinstance(leaf, Output) and leaf.node.parent and leaf.node.parent in self._columns:

@@ -85,9 +85,8 @@ def _own_level_code(output: Output) -> str:
 
 def table_source(leaf: Leaf) -> Literal | Leaf | None:
     """What holds the table for a value: a constant, an output, or else the value's own argument or loop. None if its plain form is exact."""
-    is_item = isinstance(leaf, Item) and leaf.loop.kind == "foreach"
     if isinstance(leaf, (Builtin, Position)) or not (
-        is_item or has_two_forms(leaf.schema) or (isinstance(leaf, Output) and leaf.has_hint)
+        has_two_forms(leaf.schema) or (isinstance(leaf, Output) and leaf.has_hint)
     ):
         return None
     source = (

@@ -25,7 +25,9 @@ OUTPUT_ENCODER = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"))
 
 
 def result_outputs(result: Any, plan: dict[str, Any], codec: Codec) -> dict[str, Param]:
-    codec.keeps_types = "is_hint" in plan or "keeps_types" in plan
+    codec.allows_any_fields = "is_hint" in plan or "keeps_types" in plan
+    # The items of a loop are converted to their annotations.
+    codec.keeps_types = codec.allows_any_fields and "split" not in plan
     if "split" in plan:
         from tutti._values.items import split
 

@@ -52,8 +52,8 @@ from tutti._values.codec import TAG, Codec, build_record
 from tutti._values.exact import EXACT, Table
 from tutti._values.params import exact_tree
 from tutti._values.project_paths import roots, with_bundle_paths
-from tutti._values.records import STATE
 from tutti._values.schema import ANY, Schema
+from tutti._values.trees import without_real_values
 from tutti.errors import EncodingError
 
 _USABLE_ITERATIONS = ("SUCCEEDED", "COMPLETED_WITH_ERROR")
@@ -269,11 +269,10 @@ class Evaluator:
             if table[0] == "input"
             else self._output(table[1], table[2], EXACT)
         )
-        return _Encoded(
-            *exact_tree(
-                raw if roots else with_bundle_paths(raw), self._parse_table(text), schema, codec
-            )
+        tree, schema, codec = exact_tree(
+            raw if roots else with_bundle_paths(raw), self._parse_table(text), schema, codec
         )
+        return _Encoded(without_real_values(tree) if "converted" in flags else tree, schema, codec)
 
     def _output(self, loop: str, step_id: str, name: str) -> Any:
         step = self._iterations[loop]["steps"].get(step_id, {})
@@ -306,8 +305,6 @@ class Evaluator:
                 and TAG not in base.tree
                 and name in base.tree
             ):
-                if name in (real := base.tree.get(STATE, {}).get("fields", {})):
-                    return _Encoded(real[name], ANY, base.codec)
                 return _Encoded(base.tree[name], base.schema.fields[name], base.codec)
             base = base.codec.decode(base.tree, base.schema)
         is_key = (

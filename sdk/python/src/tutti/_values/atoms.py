@@ -48,6 +48,17 @@ def is_rounded_as_float(value: Any) -> bool:
     )
 
 
+def differs_only_in_type(value: Any, converted: Any) -> bool:
+    """True for 70 as a `float`, True as an `int`, a NumPy scalar, or a string enum as a `str`.
+
+    False for a Decimal, which cannot take the place of a float in arithmetic.
+    """
+    is_scalar = isinstance(value, (int, float, str)) or (
+        type(value).__module__ == "numpy" and not hasattr(value, "__len__")
+    )
+    return is_scalar and type(value) is not type(converted) and bool(value == converted)
+
+
 def _encode_bool(value: Any) -> bool:
     return bool(value if type(value).__name__ in ("bool", "bool_") else _instance(value, bool))
 

@@ -20,18 +20,18 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from tutti._values import formats, records
-from tutti._values.atoms import ATOMS
+from tutti._values.atoms import ATOMS, differs_only_in_type
 from tutti._values.encoder import Encoder
 from tutti._values.names import resolve
 from tutti._values.packing import Packer
-from tutti._values.plain import has_two_forms, plain_tree
+from tutti._values.plain import has_records, has_two_forms, plain_tree
 from tutti._values.project_paths import local_text
 from tutti._values.records import build_record
 from tutti._values.schema import ANY, RECORD_KINDS, SEQUENCE_KINDS, Schema
 from tutti._values.secrets import Secrets
 from tutti._values.store import BlobStore
 from tutti._values.stored import Stored
-from tutti._values.trees import PLAIN, TAG, is_tagged_member, mismatch, require_store, to_text
+from tutti._values.trees import PLAIN, REAL, TAG, is_tagged_member, mismatch, require_store, to_text
 from tutti.errors import EncodingError, UntrustedValue
 
 __all__ = ["TAG", "Codec", "build_record", "to_text"]
@@ -61,7 +61,9 @@ class Codec:
     - `joins` lets many small parts share a blob.
     - `keeps_fields` says that untrusted records were encoded from instances, so their constructors
       must not convert the fields a second time.
-    - `keeps_types` says that the annotations of a record do not convert its fields, as in edition 2.
+    - `keeps_types` says that a number or string in a record keeps its type if it equals its
+      conversion, as 70 does for a `float`.
+    - `allows_any_fields` says that a record travels as it is if a field cannot be converted.
     - `names_paths` returns True if a Path should travel without the content of its file.
 
     `stored_paths` and `losses` collect what the encoder reports.
@@ -76,6 +78,7 @@ class Codec:
         joins: bool = True,
         keeps_fields: bool = False,
         keeps_types: bool = False,
+        allows_any_fields: bool = False,
         names_paths: Callable[[], bool] = lambda: False,
         secrets: Secrets | None = None,
     ) -> None:
@@ -86,6 +89,7 @@ class Codec:
         self._zones: set[str] = set()
         self.joins = joins and for_steps
         self.keeps_types = keeps_types
+        self.allows_any_fields = allows_any_fields
         self.trust = trust
         self.secrets = secrets or Secrets()
         self.stored_paths: set[str] = set()
@@ -105,7 +109,9 @@ class Codec:
     def encode_all(self, values: Iterable[Any], schema: Schema) -> list[Any]:
         """The values share their blobs, like the parts of one value."""
         packer = Packer(self._store, joins=self.joins) if self._store else None
-        encoder = Encoder(packer, self._for_steps, self.secrets, self.keeps_types)
+        encoder = Encoder(
+            packer, self._for_steps, self.secrets, self.keeps_types, self.allows_any_fields
+        )
         encoder.names_paths = self._names_paths
         trees = [encoder.encode(value, schema) for value in values]
         if packer:
@@ -121,7 +127,14 @@ class Codec:
         self.losses.update(
             f"the time zone {zone} is reduced to its UTC offset" for zone in self._zones
         )
-        return plain_tree(tree, schema, keeps_extra_fields=True) if has_two_forms(schema) else tree
+        return (
+            plain_tree(tree, schema, keeps_extra_fields=True)
+            if self.has_two_forms(schema)
+            else tree
+        )
+
+    def has_two_forms(self, schema: Schema) -> bool:
+        return has_two_forms(schema) or (self.keeps_types and has_records(schema))
 
     def without_trust(self) -> Codec:
         return Codec(self._store, keeps_fields=self._keeps_fields)
@@ -199,7 +212,16 @@ class Codec:
                 "or in a client pass trust=True if you trust the workflow"
             )
         value = self.decode(tree["value"], schema)
+        if REAL in tree:
+            return self._decode_real(tree[REAL], value)
         return _as_numpy_scalar(value, tree["dtype"]) if "dtype" in tree else value
+
+    def _decode_real(self, tree: Any, converted: Any) -> Any:
+        """A reader that lacks the class of the real value, or may not load it, gets the conversion."""
+        with contextlib.suppress(EncodingError, UntrustedValue, ImportError, AttributeError):
+            if differs_only_in_type(real := self._decode_any(tree), converted):
+                return real
+        return converted
 
     def _decode_record(self, tree: Any, schema: Schema) -> Any:
         fields = schema.fields
@@ -207,8 +229,6 @@ class Codec:
             raise mismatch(tree, schema)
         items = dict(tree)
         state = items.pop(records.STATE, {})
-        if not isinstance(state, dict) or not isinstance(real := state.get("fields", {}), dict):
-            raise mismatch(tree, schema)
         if (
             (unknown := items.keys() - fields.keys())
             and schema.cls
@@ -217,16 +237,13 @@ class Codec:
             raise EncodingError(
                 f"{schema} has no field {min(unknown)}; its fields are {', '.join(fields)}"
             )
-        values = {
-            name: self._decode_converted(real[name], item, fields.get(name, ANY))
-            if name in real
-            else self.decode(item, fields.get(name, ANY))
-            for name, item in items.items()
-        }
+        values = {name: self.decode(item, fields.get(name, ANY)) for name, item in items.items()}
         if self._keeps_fields and not self.trust and schema.kind in ("dataclass", "pydantic"):
             record = records.rebuild_record(schema, values)
         else:
             record = build_record(schema, values, validate=not self.trust)
+        if not isinstance(state, dict):
+            raise mismatch(tree, schema)
         if schema.kind == "pydantic":
             record.model_fields_set.difference_update(state.get("unset", ()))
         # Without trust, the constructor has derived the attributes from the validated fields.
@@ -237,21 +254,6 @@ class Codec:
                 {name: self._decode_any(item) for name, item in state["attributes"].items()},
             )
         return record
-
-    def _decode_converted(self, real: Any, annotated: Any, schema: Schema) -> Any:
-        """Decodes a field that has a tree for its real value, and one for its annotated type.
-
-        Without trust, the annotation is a check. The real value then counts only if it equals the
-        checked one, as 70 equals 70.0.
-        """
-        if self.trust:
-            with contextlib.suppress(ImportError):  # A client need not have the steps' libraries.
-                return self._decode_any(real)
-        checked = self.decode(annotated, schema)
-        with contextlib.suppress(UntrustedValue, ImportError, TypeError, ValueError):
-            if ((value := self._decode_any(real)) == checked) is True:
-                return value
-        return checked
 
     def _decode_container(self, tree: Any, schema: Schema) -> Any:
         if schema.kind == "dict" and isinstance(tree, (dict, list)):

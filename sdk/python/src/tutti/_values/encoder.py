@@ -19,8 +19,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from tutti._values import formats, project_directory, records
-from tutti._values.atoms import ATOMS, is_rounded_as_float
-from tutti._values.converted import converted_classes, is_consumed
+from tutti._values.atoms import ATOMS, differs_only_in_type, is_rounded_as_float
 from tutti._values.names import resolve
 from tutti._values.packing import Packer
 from tutti._values.plain import has_two_forms, plain_tree
@@ -30,7 +29,7 @@ from tutti._values.schema import ANY, RECORD_KINDS, SEQUENCE_KINDS, STR, Schema
 from tutti._values.secrets import Secrets
 from tutti._values.stored import Stored
 from tutti._values.times import LossyValue, annotations_of
-from tutti._values.trees import MEMBER, PLAIN, TAG, mismatch, require_store, to_text
+from tutti._values.trees import MEMBER, PLAIN, REAL, TAG, mismatch, require_store, to_text
 from tutti.errors import EncodingError
 
 # For each kind of schema that has its own blob format: the package and the name of its class.
@@ -52,15 +51,20 @@ class Encoder:
 
     `packer` stores the blobs, and is None where there can be none, as for a constant. `for_steps`
     means that the reader is a Python step, which *trusts* the tree and so may load pickles. Without
-    it, optional pickles and private attributes are left out. With `keeps_types`, the fields of a
-    record arrive as they are, even if they differ from their annotations.
+    it, optional pickles and private attributes are left out. `Codec` describes `keeps_types` and
+    `allows_any_fields`.
 
     Afterwards, `paths` has the files whose content was stored, `losses` describes what the tree
     lacks, and `zones` has the named time zones in it.
     """
 
     def __init__(
-        self, packer: Packer | None, for_steps: bool, secrets: Secrets, keeps_types: bool
+        self,
+        packer: Packer | None,
+        for_steps: bool,
+        secrets: Secrets,
+        keeps_types: bool,
+        allows_any_fields: bool = False,
     ) -> None:
         self.paths: list[str] = []
         self.losses: list[str] = []
@@ -70,12 +74,17 @@ class Encoder:
         self._packer = packer
         self._for_steps = for_steps
         self._keeps_types = keeps_types
+        self._allows_any_fields = allows_any_fields
+        # True where the schema comes from the annotation of a field.
+        self._is_in_field = False
         # True inside a tuple or set without an annotation. No annotation asks for a conversion
         # there, so a NumPy scalar keeps its type.
         self._is_inferred = False
         self._secrets = secrets
         # The IDs of the records that are being encoded, to detect a cycle.
         self._open_records: set[int] = set()
+        # How many iterators were exhausted. A value with one cannot be encoded a second time.
+        self._iterator_count = 0
 
     def encode(self, value: Any, schema: Schema) -> Any:
         kind = schema.kind
@@ -127,6 +136,7 @@ class Encoder:
 
         schema = schema_of_value(value) if cls is not dict else Schema("dict", (ANY, ANY))
         was_inferred, self._is_inferred = self._is_inferred, cls in (tuple, set, frozenset)
+        was_in_field, self._is_in_field = self._is_in_field, False
         try:
             tree = {TAG: schema.to_json(), "value": self.encode(value, schema)}
         except LossyValue:
@@ -134,7 +144,7 @@ class Encoder:
                 raise
             return self._encode_pickle(value)
         finally:
-            self._is_inferred = was_inferred
+            self._is_inferred, self._is_in_field = was_inferred, was_in_field
         return (
             tree | {"dtype": value.dtype.char}
             if schema != _PICKLE and is_numpy_scalar(value)
@@ -171,6 +181,16 @@ class Encoder:
             self.losses.append(
                 f"a {name} is rounded to a float. To keep its digits, annotate it as {name}; otherwise convert it with float()"
             )
+        if (
+            self._keeps_types
+            and self._is_in_field
+            and kind in ("int", "float", "bool", "str")
+            and differs_only_in_type(value, tree)
+            and not self._secrets.occur_in_tree(tree)
+        ):
+            with contextlib.suppress(EncodingError):  # Only the conversion can travel.
+                converted = portable_text(tree) if kind == "str" else tree
+                return {TAG: kind, "value": converted, REAL: self._encode_any(value)}
         if kind == "str":
             return portable_text(tree)
         if kind not in ("datetime", "time"):
@@ -224,52 +244,32 @@ class Encoder:
         return tree
 
     def _encode_instance(self, record: Any, schema: Schema) -> dict[str, Any]:
-        """Returns the fields as they are annotated, and the state with all that they lack."""
         extra = (record.model_extra or {}) if schema.kind == "pydantic" else {}
         items = {name: getattr(record, name) for name in schema.names} | extra
-        converted = {
-            name: classes
-            for name, field in (schema.fields.items() if self._keeps_types else ())
-            if (classes := converted_classes(items[name], field))
-        }
-        consumed = [name for name, classes in converted.items() if is_consumed(classes)]
-        loss_count = len(self.losses)
+        loss_count, iterator_count = len(self.losses), self._iterator_count
         try:
             tree = self._encode_fields(items, schema)
         except EncodingError:
             untyped = schema._replace(args=(ANY,) * len(schema.args))
-            if not (self._keeps_types and self._for_steps) or consumed or schema == untyped:
+            is_consumed = self._iterator_count != iterator_count
+            if not self._allows_any_fields or is_consumed or schema == untyped:
                 raise
             # A field has no annotated form, as with None for a `float`.
             del self.losses[loss_count:]
             return {TAG: untyped.to_json(), "value": self._encode_instance(record, untyped)}
         state = self._encode_state(record, schema)
-        for name in converted:
-            if name in consumed or self._secrets.occur_in_tree(tree[name]):
-                continue
-            # For some values, such as the keys of a dict, only the conversion can travel.
-            with contextlib.suppress(EncodingError):
-                real = self._encode_real(items[name])
-                state.setdefault("fields", {})[name] = real
         return tree | {records.STATE: state} if state else tree
-
-    def _encode_real(self, value: Any) -> Any:
-        """Encodes a field without its annotation. A constant has no blobs, but can hold a small pickle."""
-        try:
-            return self._encode_any(value)
-        except EncodingError:
-            if self._packer or not self._for_steps:
-                raise
-        ref = formats.write_optional_pickle(value, None, self._secrets)
-        return {TAG: _PICKLE.to_json(), "value": ref}
 
     def _encode_fields(self, items: dict[str, Any], schema: Schema) -> dict[str, Any]:
         tree, fields = {}, schema.fields
         for name, item in items.items():
+            was_in_field, self._is_in_field = self._is_in_field, True
             try:
                 tree[name] = self.encode(item, fields.get(name, ANY))
             except EncodingError as error:
                 raise type(error)(f"field {name} of {schema}: {error}") from None
+            finally:
+                self._is_in_field = was_in_field
         return tree
 
     def _encode_state(self, record: Any, schema: Schema) -> dict[str, Any]:
@@ -346,6 +346,7 @@ class Encoder:
             or hasattr(type(value), "columns")
         ):
             raise mismatch(value, schema)
+        self._iterator_count += hasattr(value, "__next__")
         if schema.kind == "tuple":
             if len(items := list(value)) != len(schema.args):
                 raise mismatch(value, schema)
@@ -412,7 +413,7 @@ class Encoder:
         if inner.kind in formats.BLOB_KINDS:
             return tree
         has_parts = self._packer.part_count != part_count
-        plain = plain_tree(tree, inner) if has_two_forms(inner) else tree
+        plain = plain_tree(tree, inner) if has_two_forms(inner) or self._keeps_types else tree
         ref = self._store_tree(plain, self._packer, has_parts)
         if plain != tree:
             ref["exact"] = self._store_tree(tree, self._packer, has_parts)

@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-import contextlib
 from collections import defaultdict
 from collections.abc import Iterable
 from typing import Any
 
 from tutti._values.codec import Codec, to_text
-from tutti._values.converted import converted_classes, is_consumed
 from tutti._values.exact import LOOP_TABLE_CHARS_MAX, write_table
 from tutti._values.params import INLINE_CHARS_MAX, OUTPUT_VALUE_CHARS_MAX, native_problem, spill
-from tutti._values.plain import has_records, has_two_forms, plain_tree
-from tutti._values.schema import ANY, FLOAT, Schema, list_of
-from tutti._values.trees import secret_error, unannotated
+from tutti._values.plain import has_two_forms, plain_tree
+from tutti._values.schema import Schema, list_of
+from tutti._values.trees import secret_error
 from tutti.errors import EncodingError
 
 # The length of a reference to a blob depends on the ID of the workflow.
@@ -51,44 +49,16 @@ def _with_references(values: list[str], codec: Codec) -> list[str]:
     return [next(references) if len(text) > chars_max else text for text in values]
 
 
-def may_be_converted(item: Schema) -> bool:
-    """Whether `split` keeps items that differ from this annotation. Other scalars need no `split`,
-    because the engine loops over them.
-    """
-    return item == FLOAT or not item.is_scalar
-
-
-def _with_real_items(items: list[Any], trees: list[Any], item: Schema, codec: Codec) -> list[Any]:
-    """Replaces the trees of the items that their annotation has converted."""
-    converted = {
-        index: value
-        for index, value in enumerate(items)
-        if (classes := converted_classes(value, item))
-        and not is_consumed(classes)
-        and not codec.secrets.occur_in_tree(trees[index])
-    }
-    trees = list(trees)
-    with contextlib.suppress(EncodingError):  # Only the conversion can travel.
-        for index, tree in zip(converted, codec.encode_all(converted.values(), ANY), strict=True):
-            trees[index] = unannotated(tree, is_converted=True)
-    return trees
-
-
 def split(
     items: Iterable[Any], item: Schema, codec: Codec, exact: bool = True
 ) -> tuple[list[Any], str]:
-    items = list(items)
     trees = codec.encode_all(items, item)
-    has_state = has_two_forms(item) or (codec.keeps_types and has_records(item))
-    plain = [plain_tree(tree, item) for tree in trees] if has_state else trees
-    if not exact:
-        trees = plain
-    elif codec.keeps_types and may_be_converted(item):
-        trees = _with_real_items(items, trees, item, codec)
+    plain = [plain_tree(tree, item) for tree in trees] if has_two_forms(item) else trees
+    trees = trees if exact else plain
     if problem := native_problem(plain, list_of(item)):
         raise EncodingError(problem)
     values = plain if item.is_scalar else [to_text(tree) for tree in plain]
-    if plain != trees and item != FLOAT:  # A number has no room for a mark.
+    if plain != trees:
         values = _distinct_values(values, trees, item)
     if codec.has_store and not item.is_scalar:
         values = _with_references(values, codec)

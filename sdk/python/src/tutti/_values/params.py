@@ -26,7 +26,7 @@ from tutti._values import formats
 from tutti._values.codec import Codec, to_text
 from tutti._values.exact import EXACT, Table, table_name, write_table
 from tutti._values.packing import Packer
-from tutti._values.plain import has_records, has_two_forms, plain_tree
+from tutti._values.plain import plain_tree
 from tutti._values.records import with_field_names
 from tutti._values.schema import ANY, Schema
 from tutti._values.trees import SPILLED, TAG, UNANNOTATED, secret_error
@@ -219,8 +219,7 @@ def tree_to_param(tree: Any, schema: Schema, codec: Codec, inline: bool) -> Para
 
 def in_both_forms(tree: Any, schema: Schema, codec: Codec, inline: bool) -> tuple[Param, str]:
     """The parameter with the plain form of a tree, and the table with its exact form."""
-    has_state = has_two_forms(schema) or (codec.keeps_types and has_records(schema))
-    plain = plain_tree(tree, schema) if has_state else tree
+    plain = plain_tree(tree, schema) if codec.has_two_forms(schema) else tree
     param = tree_to_param(plain, schema, codec, inline)
     if plain == tree:
         return param, ""
@@ -261,7 +260,9 @@ def literal_forms(
     """The value of the parameter for a constant, and its table."""
     if _uploaded_file(value, schema):
         return value, ""
-    codec = Codec(for_steps=for_steps, keeps_types=keeps_types)
+    codec = Codec(
+        for_steps=for_steps, keeps_types=keeps_types, allows_any_fields=keeps_types and for_steps
+    )
     param, table = in_both_forms(codec.encode(value, schema), schema, codec, inline=True)
     for loss in sorted(codec.losses):
         warnings.warn(loss, stacklevel=2)

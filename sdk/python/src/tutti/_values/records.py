@@ -15,8 +15,7 @@ from tutti._values.names import resolve
 from tutti._values.schema import Schema
 from tutti.errors import EncodingError
 
-# The key under which a record has what its fields do not hold: `attributes` by name, the `unset`
-# fields of a pydantic model, and the real values of the `fields` that their annotations convert.
+# The key under which a record has what its fields do not hold: `attributes` by name, and the `unset` fields of a pydantic model.
 STATE = "__tutti_state__"
 # Set for classes that are written in Python, and not for built-in ones such as `list`.
 _HEAP_TYPE_FLAG = 1 << 9

@@ -14,6 +14,8 @@ from tutti.errors import EncodingError
 TAG = "__tutti__"
 # The key under which a tagged pickle has the tree that stands in for it where pickles are not loaded.
 PLAIN = "plain"
+# The key under which a converted number or string in a record has its real value, such as 70 for 70.0.
+REAL = "tutti_real"
 # The tag of a member of an enum, in a place that usually has the value of one.
 MEMBER = "member"
 # The tag of a result that differs from its annotation. See tutti._values.hints.
@@ -26,11 +28,15 @@ def to_text(tree: Any) -> str:
     return json.dumps(tree, ensure_ascii=False, separators=(",", ":"), allow_nan=False)
 
 
-def unannotated(tree: Any, is_converted: bool) -> dict[str, Any]:
-    """The entry of a table for a value that differs from its annotation. `tree` has the schema
-    `any`. With `is_converted`, the plain form has the annotated type.
-    """
-    return {TAG: UNANNOTATED, "value": tree, "converted": is_converted}
+def without_real_values(tree: Any) -> Any:
+    """Leaves each number and string of a record converted to its annotation."""
+    if isinstance(tree, list):
+        return [without_real_values(item) for item in tree]
+    if not isinstance(tree, dict):
+        return tree
+    if TAG in tree and REAL in tree:
+        return {TAG: tree[TAG], "value": tree["value"]}
+    return {key: without_real_values(item) for key, item in tree.items()}
 
 
 def is_tagged_member(tree: Any) -> bool:
