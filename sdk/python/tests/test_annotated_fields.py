@@ -17,8 +17,8 @@ from tutti._values.store import BlobStore
 
 # Each annotation of a field, with values that arrive as they are.
 LEAVES = [
-    ("float", ["70", "True", "2**53 + 1", "None", "np.float64(1.5)", "1.5"]),
-    ("int", ["True", "np.int32(4)", "Level.LOW", "2.0", "3"]),
+    ("float", ["70", "True", "2**53 + 1", "None", "1.5"]),
+    ("int", ["True", "Level.LOW", "2.0", "3"]),
     ("str", ["Color.RED", "Path('a.csv')", "'a'"]),
     ("Level", ["1", "Level.LOW"]),
     ("date", ["datetime(2026, 1, 5)", "'2026-01-05'"]),
@@ -122,6 +122,7 @@ def test_generated_constants_and_results_in_a_run(node, project, dynamic):
 CONVERSIONS = [
     ("Path", "'a.csv'", "'a.csv'", "PosixPath('a.csv')"),
     ("float", "Decimal('1.5')", "Decimal('1.5')", "1.5"),
+    ("int", "np.int32(4)", "np.int32(4)", "4"),
     ("bytes", "bytearray(b'a')", "bytearray(b'a')", "b'a'"),
     ("tuple[int, int]", "[1, 2]", "[1, 2]", "(1, 2)"),
     ("tuple[float, float]", "Pair(1.5, 2.5)", "(1.5, 2.5)", "(1.5, 2.5)"),

@@ -49,13 +49,12 @@ def is_rounded_as_float(value: Any) -> bool:
 
 
 def differs_only_in_type(value: Any, converted: Any) -> bool:
-    """True for 70 as a `float`, True as an `int`, a NumPy scalar, or a string enum as a `str`.
+    """True for 70 as a `float`, True as an `int`, or a string enum as a `str`.
 
-    False for a Decimal, which cannot take the place of a float in arithmetic.
+    False for values that cannot take the place of their conversion, on which a step may rely: a
+    Decimal does not mix with floats, and `json` rejects most NumPy scalars.
     """
-    is_scalar = isinstance(value, (int, float, str)) or (
-        type(value).__module__ == "numpy" and not hasattr(value, "__len__")
-    )
+    is_scalar = isinstance(value, (int, float, str)) and type(value).__module__ != "numpy"
     return is_scalar and type(value) is not type(converted) and bool(value == converted)
 
 
