@@ -28,6 +28,13 @@ def test_utf16_is_a_guess_only_without_a_byte_order_mark(copy):
     assert not warnings_of(copy, copy.file("név\nx\n".encode("utf-16")))
 
 
+@pytest.mark.parametrize(("options", "count"), [({}, 1), ({"normalize": False}, 0)])
+def test_the_log_names_a_column_whose_text_is_trimmed(copy, capsys, options, count):
+    warnings_of(copy, copy.file("name,city,n\n Jon ,Köln, 1\nAna ,,2\n", **options))
+    output = "".join(capsys.readouterr())
+    assert output.count("with spaces around") == output.count('"name" has values with') == count
+
+
 def test_many_files_do_not_crowd_out_another_warning(copy, capsys):
     for number in range(25):
         copy.file("a,n\nKöln,1\n".encode("cp1252"), f"{number}.csv")

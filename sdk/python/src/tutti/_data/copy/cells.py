@@ -113,6 +113,7 @@ class CellReader:
         own_markers = rows.columns[index].null_values
         self._null_values = rows.location.null_values if own_markers is None else own_markers
         self._reports_markers = own_markers is None
+        self._reports_spaces = True
         # A column that has a type in its source needs no guesses about separators or date orders.
         self._is_canonical = rows.columns[index].type not in ("", "text")
         self._is_declared_number = bool(rows.declared_types) and rows.declared_types[
@@ -276,9 +277,16 @@ class CellReader:
         array = self.untagged(array)
         if not self.rows.is_grid or self._options.exact:
             return array
+        untrimmed = array
         if self._options.normalize:
             array = self.trimmed(array)
         data = data_bytes(array)
+        if self._reports_spaces and len(data) < len(data_bytes(untrimmed)):
+            self._reports_spaces = False
+            print(
+                f'column "{self.rows.columns[self.index].name}" has values with spaces around them, '
+                "which are removed; to keep them, set from.normalize to false"
+            )
         if b"'" in data and self._options.format == "csv":
             array = pc.replace_substring_regex(array, f"^'({FORMULA})", r"\1")
         if (
