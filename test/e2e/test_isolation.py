@@ -276,6 +276,11 @@ def test_without_options_steps_run_as_before_and_the_new_names_stay_params(node)
     )
     assert step.output() == f'{os.geteuid()} etl dev {{"name":"x"}}\n'
     assert "run_as has no effect" in step.end
+    assert "run_as has no effect" in node.tutti("get", step.name, 1, "-o", "text").stdout
+
+
+def test_an_ignored_account_fails_no_workflow_with_fail_on_warning(node):
+    node.run(definition("careful", [job("true", run_as="etl")], fail_on_warning=True))
 
 
 def test_a_push_tells_of_wishes_that_isolate_nothing(node):

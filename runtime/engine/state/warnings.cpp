@@ -19,6 +19,9 @@ bool can_be_fatal(std::string_view reason) {
   // The file may be a report that no later run reads.
   if (reason == "files_overwritten")
     return false;
+  // A workflow for production may also run on a laptop, which has no such accounts.
+  if (reason == warning_reason::isolation_ignored)
+    return false;
   // The file may never change, and workflows of 0.5.0 cache such steps without a warning.
   if (reason == "file_not_in_key")
     return false;

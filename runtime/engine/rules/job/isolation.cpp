@@ -171,8 +171,8 @@ result<std::string> isolate(launch_job& job, const step_memory& memory,
     return std::string{
       "sandbox and container apply only as params of the step itself, not of its workflow or loop"};
   if (!asks_itself && !isolation_request.sandbox && !isolation_request.run_as.empty())
-    return std::string{
-      "run_as has no effect unless the node that runs the step isolates it; see the option run-as"};
+    return std::string{"run_as has no effect unless the node that runs the step isolates it, so "
+                       "the step may run as the server's account; set the server option run-as"};
   return std::string{};
 }
 

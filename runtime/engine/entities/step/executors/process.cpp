@@ -1,6 +1,7 @@
 #include "runtime/engine/entities/step/executors/process.hpp"
 
 #include "runtime/base/failure_reasons.hpp"
+#include "runtime/base/warning_reasons.hpp"
 #include "runtime/engine/rules/job/built_in_variables.hpp"
 #include "runtime/engine/rules/job/credentials.hpp"
 #include "runtime/engine/rules/job/events_file.hpp"
@@ -115,7 +116,7 @@ void process_executor::send_launch(bool again, bool first) {
     return attempt_.fail_at_once(model::isolation_refusal + warning.error().message,
                                  failure_reason::isolation_unavailable);
   if (warning && !warning->empty() && first)
-    attempt_.note(model::log_level::warn, *warning);
+    attempt_.warn(warning_reason::isolation_ignored, *warning);
   if (auto text = first && mem_.params ? resource_warning(mem_.definition(), *mem_.params) : "";
       !text.empty())
     attempt_.note(model::log_level::warn, std::move(text));
