@@ -54,6 +54,11 @@ SHELL=/bin/bash
     ]
 
 
+def test_the_column_heads_of_a_crontab_are_no_description(convert):
+    files = written(convert("# m h  dom mon dow   command\n@daily a\n# Copy it\n@daily b\n"))
+    assert ["description" in file.read_text() for file in files.values()] == [False, True]
+
+
 def test_a_workflow_neither_retries_nor_catches_up(convert):
     files = written(
         convert(

@@ -77,7 +77,8 @@ remedy() {
     return
   fi
   echo "The step needs the Python packages $*. The node installs them from PyPI with uv." \
-    "Without uv or PyPI, install them for $python; see 'tutti help drivers'" >&2
+    "Without uv or PyPI, install them for $python, or name a Python that has them in the" \
+    "server option python; see 'tutti help drivers'" >&2
 }
 [ -n "$1" ] || { echo "uv is not installed on this node." >&2; remedy "$@"; exit 78; }
 trap 'code=$?; [ $code = 0 ] || remedy "$@"; exit $code' EXIT

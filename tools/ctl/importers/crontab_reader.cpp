@@ -160,7 +160,8 @@ crontab read_crontab(std::string_view text, bool system) {
     const auto line = take_crontab_line(text);
     const auto is_text = !dsl::yaml_text{line}.first_bad_byte();
     const auto above = std::exchange(comment, {});
-    if (line.starts_with('#') && is_text)
+    // The crontabs of Debian have a comment that names the columns.
+    if (line.starts_with('#') && is_text && line.find("dom mon dow") == std::string_view::npos)
       comment = trimmed(line, "# \t");
     if (line.empty() || line.starts_with('#'))
       continue;
