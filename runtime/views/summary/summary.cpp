@@ -1,5 +1,6 @@
 #include "runtime/views/summary/summary.hpp"
 
+#include "runtime/engine/entities/signal/rows.hpp"
 #include "runtime/engine/entities/signal/state.hpp"
 #include "runtime/engine/state/resets.hpp"
 #include "runtime/engine/state/signal_events.hpp"
