@@ -135,8 +135,10 @@ def call_function(
 def _checking_reads(
     function: Callable[..., Any], arguments: dict[str, Any], plan: dict[str, Any]
 ) -> contextlib.AbstractContextManager[None]:
-    """A step without a plan gets no check, because YAML has no `cache_files`."""
-    if not plan or "TUTTI_CACHE_KEY" not in os.environ:
+    """A step without a plan gets no check, because YAML has no `cache_files`. Nor does one under
+    `tutti debug`, which has no outputs and so caches nothing.
+    """
+    if not plan or "TUTTI_CACHE_KEY" not in os.environ or "TUTTI_OUTPUT" not in os.environ:
         return contextlib.nullcontext()
     from tutti._cache.unkeyed_files import checking_reads
 
