@@ -17,8 +17,8 @@ namespace {
 constexpr double overhead_steps_min = 20;
 constexpr std::int64_t overhead_min_ms = 1000;
 /// `reuse` saves more than this share, because a function also runs slower in a new fork, which
-/// copies each page that it touches. A scikit-learn search with a share of a third saves over half.
-constexpr double overhead_share_min = 0.3;
+/// copies each page that it touches. A scikit-learn search with a share of 30% saves over half.
+constexpr double overhead_share_min = 0.25;
 /// Steps that wait for other systems use little CPU time of their own, but would not get faster.
 constexpr std::int64_t worked_per_overhead_max = 10;
 

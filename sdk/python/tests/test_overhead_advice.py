@@ -21,7 +21,7 @@ compute(0.09)
 
 class SlowToStore:
     def __reduce__(self):
-        compute(0.4)
+        compute(0.6)
         return int, ()
 
 @tutti.step(reuse=REUSE)

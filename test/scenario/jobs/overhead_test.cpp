@@ -59,10 +59,10 @@ TEST_CASE("the overhead of a run is that of all its steps, although only some ar
 }
 
 TEST_CASE("a run reports no overhead if reuse would not pay") {
-  CHECK_FALSE(overhead_of({.count = 200, .function_ms = 36}).has_value());
+  CHECK_FALSE(overhead_of({.count = 200, .function_ms = 38}).has_value());
   CHECK_FALSE(overhead_of({.function_ms = std::nullopt}).has_value());
   CHECK_FALSE(overhead_of({.count = 10, .process_ms = 500}).has_value());
   CHECK_FALSE(overhead_of({.count = 24}).has_value());
-  CHECK_FALSE(overhead_of({.last_step_ms = 9000}).has_value());
+  CHECK_FALSE(overhead_of({.last_step_ms = 12000}).has_value());
   CHECK_FALSE(overhead_of({.waiting_seconds = 60}).has_value());
 }
