@@ -25,6 +25,9 @@ bool can_be_fatal(std::string_view reason) {
   // The file may never change, and workflows of 0.5.0 cache such steps without a warning.
   if (reason == "file_not_in_key")
     return false;
+  // The converted number equals the original, and differs only when it is formatted.
+  if (reason == "value_converted")
+    return false;
   // The stored values are exact. Only some queries of the table would be wrong.
   if (reason == "decimal_as_text")
     return false;

@@ -4,6 +4,7 @@ import dataclasses
 import json
 import random
 import re
+import warnings
 
 import pytest
 import undecorated
@@ -14,6 +15,7 @@ from tutti._values.codec import Codec
 from tutti._values.hints import hinted_outputs
 from tutti._values.secrets import Secrets
 from tutti._values.store import BlobStore
+from tutti.errors import DefinitionWarning
 
 # Each annotation of a field, with values that arrive as they are.
 LEAVES = [
@@ -202,7 +204,8 @@ def test_fields_constants_and_subworkflows(node, project, dynamic):
 
 
 def test_a_traced_loop_converts_its_items_and_state(node, project):
-    run = node.start(project(HEAD + ROUTES + LOOPS, edition=2, dynamic=False))
+    with pytest.warns(DefinitionWarning, match="in the items of this loop, 70 arrives as 70.0"):
+        run = node.start(project(HEAD + ROUTES + LOOPS, edition=2, dynamic=False))
     assert run.result(PATIENCE) == [
         ["3.0", "4.0"],
         ["Pair(a=1.0, b=2.5)"],
@@ -210,6 +213,41 @@ def test_a_traced_loop_converts_its_items_and_state(node, project):
         ["Setting(elevation=70.0)"],
         ["Setting(elevation=70.0)"],
     ]
+    assert converted_numbers(run) == ["1", "3", "70"]
+
+
+def converted_numbers(run):
+    return sorted(
+        re.search(r"(\d+) arrives as", warning["message"])[1]
+        for warning in run.warnings()
+        if warning["reason"] == "value_converted"
+    )
+
+
+def test_the_remedy_for_a_converted_number_keeps_its_type(node, project):
+    source = HEAD + ROUTES.replace("list[float]", "list[int | float]")
+    source += "def main(limit: int | float = 3):\n    return [show([limit, x]) for x in speeds()]"
+    with warnings.catch_warnings():
+        warnings.simplefilter("error", DefinitionWarning)
+        run = node.start(project(source, edition=2, dynamic=False))
+    assert run.result(PATIENCE) == ["[3, 3]", "[3, 4.0]"]
+    assert converted_numbers(run) == []
+
+
+def test_a_converted_number_does_not_fail_a_step(node, project):
+    source = HEAD + ROUTES + "def main():\n    return [show(x) for x in speeds()]"
+    run = node.start(project(source, edition=2, dynamic=False, fail_on_warning=True))
+    assert run.result(PATIENCE) == ["3.0", "4.0"]
+    assert converted_numbers(run) == ["3"]
+
+
+@pytest.mark.parametrize(
+    "argument", ["speed: float = 3", "speed: list[float] = [0.5, 3]", "speed: Pair = Pair(3, 0.5)"]
+)
+def test_a_push_warns_about_a_converted_default(project, argument):
+    source = HEAD + f"def main({argument}):\n    show(speed)"
+    with pytest.warns(DefinitionWarning, match="in the default of speed, 3 arrives as 3.0"):
+        project(source, edition=2).definition()
 
 
 def test_a_loop_over_floats_needs_no_generated_step(project):

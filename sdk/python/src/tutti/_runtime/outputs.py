@@ -13,7 +13,7 @@ from tutti._api.endings import outcome_output
 from tutti._runtime.context import StepContext
 from tutti._runtime.run_warnings import warn
 from tutti._runtime.server import StepServer
-from tutti._values.codec import Codec
+from tutti._values.codec import CONVERSION_REMEDY, Codec
 from tutti._values.exact import EXACT
 from tutti._values.hints import hinted_outputs
 from tutti._values.params import Param, to_outputs
@@ -32,6 +32,7 @@ def result_outputs(result: Any, plan: dict[str, Any], codec: Codec) -> dict[str,
         from tutti._values.items import split
 
         values, table = split(result, item := Schema.from_json(plan["split"]), codec)
+        _warn_about_converted_items(codec)
         array = {
             "type": f"{item.param_type}_ARRAY" if item.is_scalar else "STRING_ARRAY",
             "value": values,
@@ -49,7 +50,19 @@ def result_outputs(result: Any, plan: dict[str, Any], codec: Codec) -> dict[str,
         if plan.get("is_hint")
         else functools.partial(to_outputs, exact=not plan.get("as_text"))
     )
-    return write(result, schema, codec, plan.get("inline", False))
+    outputs = write(result, schema, codec, plan.get("inline", False))
+    # The engine reads the annotated form of the list, so a loop over it gets converted items.
+    if plan.get("inline") and schema.is_array:
+        _warn_about_converted_items(codec)
+    return outputs
+
+
+def _warn_about_converted_items(codec: Codec) -> None:
+    if codec.conversion:
+        warn(
+            "value_converted",
+            f"in the items of a loop, {codec.conversion} because of its annotation. {CONVERSION_REMEDY}",
+        )
 
 
 def check_no_upload_path(

@@ -34,7 +34,9 @@ from tutti._values.stored import Stored
 from tutti._values.trees import PLAIN, REAL, TAG, is_tagged_member, mismatch, require_store, to_text
 from tutti.errors import EncodingError, UntrustedValue
 
-__all__ = ["TAG", "Codec", "build_record", "to_text"]
+__all__ = ["CONVERSION_REMEDY", "TAG", "Codec", "build_record", "to_text"]
+
+CONVERSION_REMEDY = "Give it the annotated type, or allow both types, as in `int | float`"
 
 _CONSTRUCTORS: dict[str, Any] = {
     "list": list,
@@ -66,7 +68,7 @@ class Codec:
     - `allows_any_fields` says that a record travels as it is if a field cannot be converted.
     - `names_paths` returns True if a Path should travel without the content of its file.
 
-    `stored_paths` and `losses` collect what the encoder reports.
+    `stored_paths`, `losses` and `conversion` collect what the encoder reports.
     """
 
     def __init__(
@@ -94,6 +96,7 @@ class Codec:
         self.secrets = secrets or Secrets()
         self.stored_paths: set[str] = set()
         self.losses: set[str] = set()
+        self.conversion = ""
 
     @property
     def has_store(self) -> bool:
@@ -118,6 +121,7 @@ class Codec:
             packer.flush()
         self.stored_paths.update(encoder.paths)
         self.losses.update(encoder.losses)
+        self.conversion = self.conversion or encoder.conversion
         self._zones = encoder.zones
         return trees
 

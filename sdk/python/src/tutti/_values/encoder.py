@@ -55,7 +55,8 @@ class Encoder:
     `allows_any_fields`.
 
     Afterwards, `paths` has the files whose content was stored, `losses` describes what the tree
-    lacks, and `zones` has the named time zones in it.
+    lacks, and `zones` has the named time zones in it. `conversion` describes the first number that
+    its annotation has changed, as in `3 arrives as 3.0`.
     """
 
     def __init__(
@@ -68,6 +69,7 @@ class Encoder:
     ) -> None:
         self.paths: list[str] = []
         self.losses: list[str] = []
+        self.conversion = ""
         # Returns True if the reader has the same files, so that a Path needs only its name.
         self.names_paths: Callable[[], bool] = lambda: False
         self.zones: set[str] = set()
@@ -191,6 +193,8 @@ class Encoder:
             with contextlib.suppress(EncodingError):  # Only the conversion can travel.
                 converted = portable_text(tree) if kind == "str" else tree
                 return {TAG: kind, "value": converted, REAL: self._encode_any(value)}
+        if kind in ("int", "float") and not self.conversion and differs_only_in_type(value, tree):
+            self.conversion = f"{value!r} arrives as {tree!r}"
         if kind == "str":
             return portable_text(tree)
         if kind not in ("datetime", "time"):
