@@ -2,9 +2,14 @@
 
 #include "runtime/base/wait_reasons.hpp"
 #include "runtime/engine/entities/signal/event_text.hpp"
+#include "runtime/engine/entities/signal/match.hpp"
+#include "runtime/engine/entities/signal/state.hpp"
 #include "runtime/engine/entities/trigger/keyed_join.hpp"
 #include "runtime/engine/entities/trigger/state.hpp"
 #include "runtime/engine/entities/trigger/unused_events.hpp"
+#include "runtime/model/environments/names.hpp"
+#include "runtime/model/json.hpp"
+#include "runtime/model/signals/signal_keys.hpp"
 #include "runtime/views/why.hpp"
 
 #include <fmt/format.h>
@@ -12,8 +17,9 @@
 #include <limits>
 
 // Explains why events of a workflow's signal triggers have started no run: they were dropped or
-// skipped, or they wait for other signals. A *join* is a trigger on several signals. A keyed join
-// matches their events by a key, such as the date, and any other takes them in order.
+// skipped, a condition cannot be compared with them, or they wait for other signals. A *join* is a
+// trigger on several signals. A keyed join matches their events by a key, such as the date, and any
+// other takes them in order.
 namespace tutti::engine::views::reasons {
 
 namespace {
@@ -79,6 +85,49 @@ status add_waiting_events(json::array& out, const row_reader& reader,
   return unit{};
 }
 
+/// Why no event like `event` can meet the condition on `param`. Empty if the types agree.
+std::string type_conflict_text(const model::signal_instance& event, const std::string& param,
+                               const model::signal_match_param& condition, date_match dates) {
+  const auto* value = event.params ? event.params->find(param) : nullptr;
+  if (value == nullptr || !condition.value || !condition.op
+      || value->v.index() == condition.value->v.index())
+    return {};
+  const auto is_date = [](const auto& x) { return model::day_of_key(model::key_text(x)); };
+  if (dates == date_match::any_spelling && is_date(*value) && is_date(*condition.value))
+    return {};
+  const auto is_string = std::holds_alternative<std::string>(value->v);
+  return fmt::format("the condition {} {} {} never matches {}, and event #{} of signal [{}] has "
+                     "{}={:.100}; {}",
+                     param, to_string(*condition.op), model::json_text(*condition.value),
+                     is_string ? "a string" : "an integer", event.seq_id,
+                     model::plain_name(event.name), param, model::json_text(*value),
+                     is_string ? "send an integer, for example with CAST in the query of a source"
+                               : "write the value of the condition without quotes");
+}
+
+/// A signal does not deliver an event that fails a condition, so the trigger has not counted it.
+/// This compares the conditions with the newest event of each signal instead.
+status add_type_conflicts(json::array& out, const shard_reader& from,
+                          const model::signal_trigger& trigger) {
+  if (!trigger.definitions)
+    return unit{};
+  const auto dates = trigger.key_params ? date_match::any_spelling : date_match::exact;
+  for (const auto& [signal, entry] : *trigger.definitions) {
+    if (!entry.match_params || !from.shows_signal(signal))
+      continue;
+    const auto id = signal_entity(signal);
+    const auto state = TUTTI_TRY(load_signal(id, from.of(id))).state;
+    if (state.latest < state.oldest)
+      continue;
+    const auto newest = TUTTI_TRY(read_signal(signal, state.latest, from.of(id)));
+    for (const auto& [param, condition] : *entry.match_params)
+      if (const auto conflict = type_conflict_text(newest.what, param, condition, dates);
+          !conflict.empty())
+        out.push_back(signal_drop_reason("signal trigger", bounded_signal_report(conflict), 0));
+  }
+  return unit{};
+}
+
 } // namespace
 
 status add_signal_drops(json::array& out, const shard_reader& from, const workflow_state& state) {
@@ -98,6 +147,7 @@ status add_signal_drops(json::array& out, const shard_reader& from, const workfl
                                        number(trigger.skipped, "match", "matches")
                                          + " started no run; most recently: " + trigger.why_skipped,
                                        0));
+    TUTTI_TRY(add_type_conflicts(out, from, trigger.definition));
     TUTTI_TRY(add_waiting_events(out, from.of(id), state.workflow_id, trigger));
     // The workflow's own note of its latest drop is redundant if that trigger has reported it.
     is_explained = is_explained

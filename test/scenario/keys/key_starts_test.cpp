@@ -681,6 +681,26 @@ TEST_CASE("an event that arrives while the trigger is off is shown until its key
   CHECK(w.attention().empty());
 }
 
+TEST_CASE("a condition whose type differs from that of the events is explained") {
+  keyed_world w;
+  w.push(R"(start_on: {sales: {amount: {">": 0}, shop: "7", day: {">=": "2023-01-01"}}})"
+         "\n"
+         + one_job());
+  CHECK_FALSE(w.explains("wf", "never matches"));
+
+  w.announce("sales", R"({"amount": "12.50", "shop": 7, "day": 20230105})");
+  CHECK(w.instances() == 0);
+  CHECK(w.explains("wf", R"(amount > 0 never matches a string, and event #1 of signal [sales] )"
+                         R"(has amount="12.50")"));
+  CHECK(w.explains("wf", R"(shop = "7" never matches an integer)"));
+  CHECK_FALSE(w.explains("wf", "day"));
+
+  // A condition that is merely false needs no explanation.
+  w.announce("sales", R"({"amount": 0, "shop": "7", "day": 20230105})");
+  CHECK(w.instances() == 0);
+  CHECK_FALSE(w.explains("wf", "never matches"));
+}
+
 TEST_CASE("a changed join keeps the events of its other input") {
   keyed_world w;
   w.push_consumer("wf", {"x", "y"});
