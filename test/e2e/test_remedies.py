@@ -45,6 +45,26 @@ def test_the_fix_of_a_subworkflow_is_offered_on_its_top_level_run(node: Node) ->
     assert finished_run(node, "fixed_top", 2)["status"] == "SUCCEEDED"
 
 
+def test_a_restart_that_fails_again_offers_to_run_the_kept_steps(node: Node, tmp_path) -> None:
+    (source := tmp_path / "source").write_text("broken")
+    jobs = f"""dag: sequential, jobs: [
+      job: {{id: read, type: shell, script: 'cp {source} {tmp_path}/copy'}},
+      job: {{id: check, type: shell, retry: {{errors: 0}}, script: 'grep fixed {tmp_path}/copy'}}]"""
+
+    def hints() -> str:
+        result = node.tutti("run", "watch", "reread", 1, "-o", "text", code=1)
+        return result.stdout + result.stderr
+
+    node.run(definition("reread", jobs), code=1)
+    assert "--from-beginning" not in hints()
+    source.write_text("fixed")
+    node.tutti("restart", "reread", 1)
+    command = "tutti restart reread 1 --from-beginning"
+    assert command in hints()
+    node.tutti(*command.split()[1:])
+    assert finished_run(node, "reread", 3)["status"] == "SUCCEEDED"
+
+
 def test_no_hint_leads_back_to_a_version_that_was_rolled_back(node: Node) -> None:
     def hints(instance: int) -> str:
         commands = (["why"], ["run", "watch"])

@@ -406,6 +406,12 @@ text_lines next_commands(const run_progress& run) {
     commands.push_back("tutti why " + where);
   }
   commands.push_back("tutti restart " + where + newer_version_option(run.summary));
+  // A restart has failed again. The cause may be in a kept result, such as an input file's content.
+  const auto was_kept = [&](const step_progress& step) {
+    return step.status == "SUCCEEDED" && step.end_ms < run.create_ms;
+  };
+  if (run.run_id > 1 && run.status == "FAILED" && std::ranges::any_of(run.steps, was_kept))
+    commands.push_back(commands.back() + " --from-beginning");
   return commands;
 }
 
