@@ -23,7 +23,7 @@ DAY = 24 * HOUR
 RELEASES = re.findall(
     r"^## (\d+\.\d+\.\d+) - \d", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE
 )
-PROTOCOLS = {"0.1.0": 2, "0.2.0": 3, "0.3.0": 4, "0.4.0": 5, "0.5.0": 6}
+PROTOCOLS = {"0.1.0": 2, "0.2.0": 3, "0.3.0": 4, "0.4.0": 5, "0.5.0": 6, "0.6.0": 7}
 SOURCES = [
     (release, source)
     for release in RELEASES
@@ -174,6 +174,8 @@ def finish_open_runs(node, recording):
     if recording.version >= (0, 3):
         counts |= {"approval": 1, "backfill": 3, "start-on": 1}
         node.ok("POST", "/workflows/open-approval/instances/1/steps/work/actions/approve", {})
+    if recording.version >= (0, 6):
+        counts |= {"delayed": 1, "follower": 1, "run-limit": 2}
     for name, count in counts.items():
         final_status(node, f"open-{name}", count)
         assert [run["status"] for run in instances(node, f"open-{name}")] == [

@@ -602,6 +602,32 @@ def unfinished_approval_and_backfill(server: Server) -> None:
     server.keep("/approvals", f"{instance}/runs/1/files", "/workflows/open-backfill/backfills/1")
 
 
+def later_starts(server: Server) -> None:
+    """Runs that wait for a time, for the end of another run, and for their `run_limit`."""
+    server.push("open-delayed", job())
+    server.call(
+        "POST",
+        f"/workflows/open-delayed/versions/active/actions/start-later?start_time={TIMER_SECONDS}s",
+        {"initiator": {"type": "MANUAL"}},
+    )
+    server.push("open-follower", job(), start_on={"workflow:open-delayed": {"day": "$day"}})
+    server.push(
+        "open-run-limit",
+        job(wait_for={"users": {"day": 20260105}}),
+        params={"customer": "acme"},
+        run_strategy="parallel",
+        run_limit={"key": "customer", "concurrency": 1},
+    )
+    server.wait_for_step(server.start("open-run-limit"), "WAITING_FOR_SIGNALS")
+    server.start("open-run-limit")
+    server.keep("/workflows/open-delayed/delayed-starts")
+
+
+def secret_quota(server: Server) -> None:
+    server.call("PUT", "/projects/bank", {"max_secret_bytes": 4096})
+    server.keep("/projects/bank")
+
+
 def keep_workflows(server: Server) -> None:
     """Keeps every definition, run and attempt so far."""
     for workflow in server.call("GET", "/workflows?first=100")["elements"]:
@@ -655,10 +681,12 @@ FEATURES: list[tuple[tuple[int, int], Callable[[Server], None]]] = [
     ((0, 4), projects_and_state),
     ((0, 5), edition_2),
     ((0, 5), long_list),
+    ((0, 6), secret_quota),
     ((0, 1), flush),
     ((0, 1), unfinished_runs),
     ((0, 2), unfinished_worker_job),
     ((0, 3), unfinished_approval_and_backfill),
+    ((0, 6), later_starts),
     ((0, 1), keep_workflows),
     ((0, 1), unfinished_process),
     ((0, 3), backup),

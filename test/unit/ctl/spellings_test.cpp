@@ -45,7 +45,7 @@ bool uses_newer_route(const std::string& name, const std::string& request) {
 
 } // namespace
 
-// tools/dev/released_commands.py has recorded the file with the CLIs of 0.4.0 and 0.5.0.
+// tools/dev/released_commands.py has recorded the file with the CLIs of 0.4.0 and later.
 TEST_CASE("the commands of the released manuals keep their meaning") {
   std::ifstream file{test::in_sources("test/fixtures/releases/commands.jsonl")};
   recording_shell sh;

@@ -34,4 +34,5 @@ TEST_CASE("a new message or step type does not claim the protocol of an earlier 
   };
   check_release(std::uint64_t{5}, approvals_looked_up::traits.name, model::step_type{19});
   check_release(std::uint64_t{6}, import_run::traits.name, model::step_type{19});
+  check_release(std::uint64_t{7}, cancel_delayed_start::traits.name, model::step_type{19});
 }
