@@ -4,18 +4,17 @@ import dataclasses
 import json
 import random
 import re
-import warnings
 
 import pytest
 import undecorated
 from harness import PATIENCE
 
+from tutti._compile.definition import compile_workflow
 from tutti._values.annotations import schema_of_type
 from tutti._values.codec import Codec
 from tutti._values.hints import hinted_outputs
 from tutti._values.secrets import Secrets
 from tutti._values.store import BlobStore
-from tutti.errors import DefinitionWarning
 
 # Each annotation of a field, with values that arrive as they are.
 LEAVES = [
@@ -204,8 +203,9 @@ def test_fields_constants_and_subworkflows(node, project, dynamic):
 
 
 def test_a_traced_loop_converts_its_items_and_state(node, project):
-    with pytest.warns(DefinitionWarning, match="in the items of this loop, 70 arrives as 70.0"):
-        run = node.start(project(HEAD + ROUTES + LOOPS, edition=2, dynamic=False))
+    workflow = project(HEAD + ROUTES + LOOPS, edition=2, dynamic=False)
+    assert "in the items of a loop, 70 arrives as 70.0" in compile_workflow(workflow).notice
+    run = node.start(workflow)
     assert run.result(PATIENCE) == [
         ["3.0", "4.0"],
         ["Pair(a=1.0, b=2.5)"],
@@ -227,9 +227,9 @@ def converted_numbers(run):
 def test_the_remedy_for_a_converted_number_keeps_its_type(node, project):
     source = HEAD + ROUTES.replace("list[float]", "list[int | float]")
     source += "def main(limit: int | float = 3):\n    return [show([limit, x]) for x in speeds()]"
-    with warnings.catch_warnings():
-        warnings.simplefilter("error", DefinitionWarning)
-        run = node.start(project(source, edition=2, dynamic=False))
+    workflow = project(source, edition=2, dynamic=False)
+    assert compile_workflow(workflow).notice == ""
+    run = node.start(workflow)
     assert run.result(PATIENCE) == ["[3, 3]", "[3, 4.0]"]
     assert converted_numbers(run) == []
 
@@ -244,10 +244,10 @@ def test_a_converted_number_does_not_fail_a_step(node, project):
 @pytest.mark.parametrize(
     "argument", ["speed: float = 3", "speed: list[float] = [0.5, 3]", "speed: Pair = Pair(3, 0.5)"]
 )
-def test_a_push_warns_about_a_converted_default(project, argument):
+def test_a_push_names_a_converted_default(project, argument):
     source = HEAD + f"def main({argument}):\n    show(speed)"
-    with pytest.warns(DefinitionWarning, match="in the default of speed, 3 arrives as 3.0"):
-        project(source, edition=2).definition()
+    notice = compile_workflow(project(source, edition=2)).notice
+    assert "in the default of speed, 3 arrives as 3.0" in notice
 
 
 def test_a_loop_over_floats_needs_no_generated_step(project):

@@ -29,6 +29,7 @@ from tutti._api.options import HOOK_OPTIONS, OptionError, StepOptions, check_opt
 from tutti._api.workflow import DeclaredWorkflow
 from tutti._cache.ignored import CACHE_OPTIONS
 from tutti._compile.code import CodeReferences
+from tutti._compile.conversions import conversion_notices
 from tutti._compile.dynamic import SUBWORKFLOWS_PARAM, complete_driver, driver_node, driver_notices
 from tutti._compile.entry_module import EntryModule
 from tutti._compile.fallback import fallback_notice
@@ -401,7 +402,8 @@ def _compile(workflow: DeclaredWorkflow, edition: Edition, outside: Outside) -> 
     ]
     advice = driver_notices(function, edition) if is_dynamic else ()
     frozen = frozen_notices(function, None if is_dynamic else outside, definition)
-    notice = "\n".join(dict.fromkeys([*advice, *renamed, *frozen]))
+    converted = conversion_notices(function, schemas, nodes)
+    notice = "\n".join(dict.fromkeys([*advice, *renamed, *frozen, *converted]))
     return Compiled(
         workflow,
         definition,

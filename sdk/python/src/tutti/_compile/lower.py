@@ -57,9 +57,8 @@ from tutti._trace.expr import (
     Select,
     Splice,
 )
-from tutti._trace.frames import warn_at
 from tutti._trace.graph import REMOTE_OPTIONS, Kind, Node
-from tutti._values.codec import CONVERSION_REMEDY, Codec, build_record, to_text
+from tutti._values.codec import Codec, build_record, to_text
 from tutti._values.exact import EXACT, LOOP_TABLE_CHARS_MAX, table_name
 from tutti._values.hints import matches
 from tutti._values.items import split
@@ -490,11 +489,7 @@ class _Lowering:
             codec = Codec(allows_any_fields=self._keeps_types)
             values, table = split(constant_value(expr), item, codec, needs_table)
             if len(table) <= LOOP_TABLE_CHARS_MAX:
-                if codec.conversion:
-                    warn_at(
-                        f"in the items of this loop, {codec.conversion} because of its annotation. {CONVERSION_REMEDY}",
-                        loop.location,
-                    )
+                loop.item_conversion = loop.item_conversion or codec.conversion
                 loop.item_tables[index] = table_literal(table)
                 return Literal(to_text(values), array, values)
         elif item.is_scalar and expr.schema == array and is_computable(expr) and not needs_table:

@@ -21,15 +21,12 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from tutti._api.calendar import calendar_json
-from tutti._api.location import function_location
 from tutti._api.options import RunLimit, Trigger, WorkflowOptions, check_options
 from tutti._compile.param_schema import param_schema
 from tutti._compile.reads import SIGNALED_PARAM
 from tutti._compile.sel import quote, zero
 from tutti._compile.start_on import key_arguments, start_on_triggers
 from tutti._compile.step_options import duration_json, tag_list, without_none
-from tutti._trace.frames import warn_at
-from tutti._values.codec import CONVERSION_REMEDY, Codec
 from tutti._values.params import argument_params, param_name
 from tutti._values.schema import Schema
 from tutti.errors import DefinitionWarning, EncodingError
@@ -264,22 +261,7 @@ def _argument_params(
             )
         except EncodingError as error:
             raise ValueError(f"the default of the argument {name}: {error}") from None
-        if parameter.default is not parameter.empty:
-            _warn_about_converted_default(function, parameter, schemas[name])
     return params
-
-
-def _warn_about_converted_default(
-    function: Callable[..., Any], parameter: inspect.Parameter, schema: Schema
-) -> None:
-    """With `speed: float = 3`, a plain call formats the default as 3, and a run as 3.0."""
-    codec = Codec(for_steps=False)
-    codec.encode(parameter.default, schema)
-    if codec.conversion:
-        warn_at(
-            f"in the default of {parameter.name}, {codec.conversion} because of its annotation. {CONVERSION_REMEDY}",
-            function_location(function),
-        )
 
 
 def _add_start_on(workflow: dict[str, Any], option: Any, schemas: Mapping[str, Schema]) -> None:

@@ -13,7 +13,7 @@ from tutti._api.endings import outcome_output
 from tutti._runtime.context import StepContext
 from tutti._runtime.run_warnings import warn
 from tutti._runtime.server import StepServer
-from tutti._values.codec import CONVERSION_REMEDY, Codec
+from tutti._values.codec import Codec, conversion_message
 from tutti._values.exact import EXACT
 from tutti._values.hints import hinted_outputs
 from tutti._values.params import Param, to_outputs
@@ -59,10 +59,7 @@ def result_outputs(result: Any, plan: dict[str, Any], codec: Codec) -> dict[str,
 
 def _warn_about_converted_items(codec: Codec) -> None:
     if codec.conversion:
-        warn(
-            "value_converted",
-            f"in the items of a loop, {codec.conversion} because of its annotation. {CONVERSION_REMEDY}",
-        )
+        warn("value_converted", conversion_message("the items of a loop", codec.conversion))
 
 
 def check_no_upload_path(

@@ -102,6 +102,7 @@ class Node:
     after: set[Node] = field(default_factory=set)
 
     # Set by the compiler.
+    item_conversion: str = ""  # How an annotation changes a constant item of a loop.
     id: str = ""
     gate_id: str = ""
     item_names: list[str] = field(default_factory=list)

@@ -34,9 +34,7 @@ from tutti._values.stored import Stored
 from tutti._values.trees import PLAIN, REAL, TAG, is_tagged_member, mismatch, require_store, to_text
 from tutti.errors import EncodingError, UntrustedValue
 
-__all__ = ["CONVERSION_REMEDY", "TAG", "Codec", "build_record", "to_text"]
-
-CONVERSION_REMEDY = "Give it the annotated type, or allow both types, as in `int | float`"
+__all__ = ["TAG", "Codec", "build_record", "conversion_message", "to_text"]
 
 _CONSTRUCTORS: dict[str, Any] = {
     "list": list,
@@ -44,6 +42,13 @@ _CONSTRUCTORS: dict[str, Any] = {
     "frozenset": frozenset,
     "vartuple": tuple,
 }
+
+
+def conversion_message(place: str, conversion: str) -> str:
+    return (
+        f"in {place}, {conversion} because of its annotation. "
+        "Give it the annotated type, or allow both types, as in `int | float`"
+    )
 
 
 def _as_numpy_scalar(value: Any, dtype: str) -> Any:
