@@ -33,7 +33,8 @@ class Recorder(http.server.BaseHTTPRequestHandler):
         pairs = sorted(
             pair
             for pair in urllib.parse.parse_qsl(query, keep_blank_values=True)
-            if pair != ("cursor", "")
+            # The test ignores these too, because they do not change the meaning of a command.
+            if pair != ("cursor", "") and pair[0] != "any_state"
         )
         Recorder.first_request = Recorder.first_request or " ".join(
             [self.command, path, *map("=".join, pairs)]
