@@ -463,6 +463,14 @@ def test_init_creates_a_valid_project_and_replaces_no_file(here):
     assert "--name" in here.tutti("init", "My Shop", code=2).stderr
 
 
+def test_a_push_of_a_project_in_place_asks_only_for_a_bundle_that_is_missing(here):
+    here.write({"tutti.yaml": "project: {name: local, edition: 2, in_place: true}", "data/a": ""})
+    for setting, has_note in (("", True), (", bundle: data", False)):
+        job = f"{{id: a, type: shell, script: cat a{setting}}}"
+        here.write({"a.yaml": f"tutti: 2\nworkflow: {{id: local.a, jobs: [job: {job}]}}"})
+        assert ("in_place does not apply" in here.tutti("push", ".").stderr) == has_note
+
+
 def test_init_names_the_rule_for_existing_workflows_and_keeps_one_readme(here):
     flow = "import tutti\n@tutti.workflow\ndef etl(): pass"
     here.write({"shop/Readme.md": "mine", "shop/flow.py": flow, "shop/old.yaml": workflow("old")})

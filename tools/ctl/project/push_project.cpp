@@ -12,6 +12,7 @@
 #include "tools/ctl/project/deployment_requests.hpp"
 #include "tools/ctl/project/manifest.hpp"
 
+#include <algorithm>
 #include <set>
 
 // This directory deploys a project: directory_scan.cpp finds its files, loading.cpp compiles them,
@@ -106,6 +107,10 @@ result<json_value> send_project(const invocation& call, const deployment_target&
 }
 
 exit_code push_project(const invocation& call, const std::string& directory) {
+  // The push of a Python file lists what stays behind by itself.
+  const auto is_yaml_without_bundle = [](const definition_file& file) {
+    return !file.kind() && !file.traced && file.bundles.empty();
+  };
   if (call.given.has("plan") || call.given.has("expected-version"))
     return report_usage(
       call,
@@ -126,7 +131,8 @@ exit_code push_project(const invocation& call, const std::string& directory) {
   if (project->files.empty() && !call.given.has("prune"))
     return report_usage(call, "the project in '" + directory + "' has no definitions");
   if (const auto settings = dsl::read_project_file(project->project_file.text);
-      settings && settings->in_place && !call.is_dev_server)
+      settings && settings->in_place && !call.is_dev_server
+      && std::ranges::any_of(project->files, is_yaml_without_bundle))
     call.err() << "in_place does not apply to this server. A YAML step starts in an empty "
                   "directory; add `bundle` for its files, and `secrets` for its variables\n";
   auto response = send_project(call, *target, *project, deployment_options(call.given));
