@@ -145,7 +145,8 @@ void step_server::read_certificate(const std::string& host) {
       log::warning("step-ca-unknown",
                    {{"why",
                      "neither tls-cert nor tls-ca holds the issuing CA, so running steps cannot "
-                     "call the API after a renewal unless the system trusts that CA; set tls-ca"}});
+                     "call the API after a renewal unless the system trusts that CA; set tls-ca, "
+                     "or replace a self-signed certificate only while no step is running"}});
   }
   ERR_clear_error();
 }

@@ -266,7 +266,7 @@ class CellReader:
                     array,
                     pc.index(array, text).as_py(),
                     f"looks like an identifier, which a column of the type {type_name} would "
-                    f"alter. Use a text column, or set the type {type_name} in copy.columns if it is a number",
+                    f"alter. Set the type text in copy.columns, or the type {type_name} if it is a number",
                 )
 
     def _text(self, array: Array) -> Array:
