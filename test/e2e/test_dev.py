@@ -310,6 +310,33 @@ def test_the_server_of_one_run_shows_nested_output_and_prints_a_notice_once(code
     assert second.startswith("imported")
 
 
+def test_a_restart_in_place_warns_about_a_corrected_input_file(code, start_dev):
+    def save_workflow(last_script: str) -> None:
+        (code / "a.yaml").write_text(
+            f"""{{tutti: 2, workflow: {{id: a, dag: sequential, jobs: [
+            job: {{id: read, type: shell, script: cp input.txt copy.txt}},
+            job: {{id: check, type: shell, script: {last_script}, retry: {{errors: 0}}}}]}}}}"""
+        )
+
+    def restart(*words: str) -> str:
+        shown = dev.tutti("restart", "a", "1", *words)
+        dev.tutti("run", "watch", "a", "1", code=1)
+        return shown
+
+    (code / "input.txt").write_text("old")
+    save_workflow("exit 1")
+    dev = start_dev("--port", "0", "--in-place")
+    dev.tutti("run", "a", code=1)
+    save_workflow("exit 2")
+    (code / "helpers.py").write_text("x = 1")
+    assert "changed since the run" not in restart()
+    (code / "input.txt").write_text("new")
+    assert "Warning: input.txt has changed since the run" in restart()
+    (code / "input.txt").write_text("newer")
+    assert "changed since the run" not in restart("read")
+    assert (code / "copy.txt").read_text() == "newer"
+
+
 def test_a_run_in_place_lists_the_files_that_have_changed(code, tmp_path):
     (code / "input.csv").write_text("1")
     script = "mkdir -p out store __pycache__; cp -p input.csv out/copy.csv; touch __pycache__/x; cd store; touch 1 2 3 4"

@@ -3,6 +3,10 @@
 #include "tools/ctl/actions/file_params.hpp"
 #include "tools/ctl/actions/param_warnings.hpp"
 #include "tools/ctl/actions/planned.hpp"
+#include "tools/ctl/dev/changed_files.hpp"
+#include "tools/ctl/dev/in_place.hpp"
+#include "tools/ctl/output/progress.hpp"
+#include "tools/ctl/output/text.hpp"
 #include "tools/ctl/run_param.hpp"
 
 #include <algorithm>
@@ -11,7 +15,8 @@
 // Builds and sends the request of `tutti restart`. Params on the command line are text, so they are
 // converted to the types that the target declares. A restart keeps the version of the original run,
 // which surprises a user who has just pushed a fix. So unless `--version` was given, the command
-// says when a newer version or deployment exists.
+// says when a newer version or deployment exists. For a run in place, it also warns about files
+// that have changed since the run.
 namespace tutti::ctl {
 
 namespace {
@@ -69,6 +74,33 @@ void report_newer_deployment(const invocation& call, const json_value& restarted
                << ", restart with --version active\n";
 }
 
+/// Empty unless the run was in place, has results that a restart can keep, and files have changed
+/// since its end. The server cannot warn about that, because it does not know those files.
+std::string changed_files_warning(const invocation& call, const address& target) {
+  const auto directory = in_place_directory(call);
+  if (!call.is_dev_server || directory.empty() || call.given.has("from-beginning"))
+    return {};
+  const auto run = latest_run(call.link(), target);
+  const auto response = run ? call.link().get(run->path() + "/progress") : run.error();
+  if (!response)
+    return {}; // The restart reports the error.
+  const auto progress = read_progress(*response);
+  const auto has_results = [&](const step_progress& step) {
+    return step.id != target.step_id
+           && (step.status == "SUCCEEDED" || step.loop || !step.calls.is_null());
+  };
+  if (progress.end_ms == 0 || std::ranges::none_of(progress.steps, has_results))
+    return {};
+  const auto files = changed_data_files(directory, progress.end_ms);
+  if (files.empty())
+    return {};
+  return files.front()
+         + (files.size() > 1 ? " and " + counted(std::ssize(files) - 1, "other file") + " have"
+                             : " has")
+         + " changed since the run. A completed step keeps its result, even if it has read the old "
+           "content. To run such a step again, name it in a restart, or add --from-beginning";
+}
+
 } // namespace
 
 void tell_newer_version(const invocation& call, const json_value& restarted) {
@@ -113,6 +145,7 @@ result<json_value> send_restart(const invocation& call, const address& target) {
   std::string query = of_step ? "?any_state=true" : "";
   if (sets_params(call.given))
     query += of_step ? "&validate=true" : "?validate=true";
+  const auto files_warning = changed_files_warning(call, target);
   auto answer = send_action(call, "POST",
                             (of_step ? step_path(target) : instance) + "/actions/restart" + query,
                             boost::json::serialize(body));
@@ -120,6 +153,8 @@ result<json_value> send_restart(const invocation& call, const address& target) {
     return answer;
   for (const auto& warning : elements_of(*answer, "warnings"))
     call.err() << "Warning: " << one_line(std::string{warning.as_string()}) << "\n";
+  if (!files_warning.empty())
+    call.err() << "Warning: " << one_line(files_warning) << "\n";
   if (!call.given.has("version"))
     tell_newer_version(call, *answer);
   return answer;

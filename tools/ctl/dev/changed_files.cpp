@@ -1,10 +1,12 @@
 #include "tools/ctl/dev/changed_files.hpp"
 
 #include "actors/executors/files/bundle_exclusions.hpp"
+#include "tools/ctl/project/directory_scan.hpp"
 
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 
 namespace tutti::ctl {
@@ -83,6 +85,23 @@ void print_changed_files(const invocation& call, const std::filesystem::path& di
     call.out() << "             " << one_line(lines[at]) << "\n";
   if (lines.size() > listed_changes_max)
     call.out() << "             and " << lines.size() - listed_changes_max << " more\n";
+}
+
+std::vector<std::string> changed_data_files(const std::filesystem::path& directory,
+                                            std::int64_t since_ms) {
+  const auto contents = scan_directory(directory, {});
+  const auto documents = contents ? contents->documents : std::vector<definition_file>{};
+  const auto is_pushed = [&](const std::filesystem::path& path) {
+    return path.extension() == ".py" || path == dsl::project_file_name
+           || std::ranges::any_of(documents, [&](const definition_file& document) {
+                return document.name == directory / path;
+              });
+  };
+  std::vector<std::string> files;
+  for (const auto& group : find_changed_paths(directory, since_ms + file_clock_lag_ms).groups)
+    std::ranges::remove_copy_if(group.second, std::back_inserter(files), is_pushed);
+  std::ranges::sort(files);
+  return files;
 }
 
 } // namespace tutti::ctl

@@ -4,6 +4,8 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <string>
+#include <vector>
 
 namespace tutti::ctl {
 
@@ -11,5 +13,10 @@ namespace tutti::ctl {
 /// the files of a run in place, so this looks at the directory.
 void print_changed_files(const invocation& call, const std::filesystem::path& directory,
                          std::int64_t since_ms);
+
+/// The files below `directory` that have changed since `since_ms`, except Python code and
+/// definitions, whose changes the server knows from their push. Relative paths, in order.
+std::vector<std::string> changed_data_files(const std::filesystem::path& directory,
+                                            std::int64_t since_ms);
 
 } // namespace tutti::ctl
