@@ -55,10 +55,14 @@ std::string failed_steps_text(const run_view& view, const std::vector<step_state
   return out;
 }
 
-/// The timeline note of the action or timeout that has ended the run. Empty if it ended by itself.
-std::string ended_from_outside(const std::vector<model::timeline_event>& timeline) {
+/// The timeline note of the action, timeout or run strategy that has ended the run. Empty if it
+/// ended by itself.
+std::string ended_from_outside(const std::vector<model::timeline_event>& timeline,
+                               bool was_stopped_at_start) {
+  // The note of a run strategy has the level `info`.
   for (auto i = timeline.rbegin(); i != timeline.rend(); ++i)
-    if (i->type == model::timeline_type::log && i->level != model::log_level::info)
+    if (i->type == model::timeline_type::log
+        && (i->level != model::log_level::info || was_stopped_at_start))
       return i->message;
   return {};
 }
@@ -74,8 +78,11 @@ reason ended_run(const shard_reader& from, const run_view& view,
   if (view.state.status == model::run_status::succeeded)
     return out;
   // What ended it from outside, if anything, says more than the steps that it ended.
-  auto outside = view.state.ended_by.empty() ? ended_from_outside(view.state.timeline)
-                                             : view.state.ended_by;
+  const auto has_no_duration = view.state.start_time == view.state.end_time;
+  const auto is_stopped = view.state.status == model::run_status::stopped;
+  auto outside = view.state.ended_by.empty()
+                   ? ended_from_outside(view.state.timeline, is_stopped && has_no_duration)
+                   : view.state.ended_by;
   if (outside.empty() && view.state.status == model::run_status::failed)
     out.failure = summaries::find_run_failure(from, view);
   out.summary = !outside.empty() ? model::plain_note(outside)

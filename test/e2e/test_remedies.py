@@ -65,6 +65,18 @@ def test_a_restart_that_fails_again_offers_to_run_the_kept_steps(node: Node, tmp
     assert finished_run(node, "reread", 3)["status"] == "SUCCEEDED"
 
 
+def test_a_restart_that_the_run_strategy_stops_says_why(node: Node) -> None:
+    node.run(definition("single", "run_strategy: first_only, " + shell_job("exit 1")), code=1)
+    waiting = "jobs: [job: {id: a, type: sleep, sleep_seconds: 600}]"
+    node.push(definition("single", "run_strategy: first_only, " + waiting))
+    node.ok(
+        "POST", "/workflows/single/versions/active/actions/start", {"initiator": {"type": "MANUAL"}}
+    )
+    assert "run strategy has stopped this restart" in node.tutti("restart", "single", 1).stderr
+    finished_run(node, "single", 2)
+    assert "run strategy FIRST_ONLY" in node.tutti("why", "single", 1, "-o", "text").stdout
+
+
 def test_no_hint_leads_back_to_a_version_that_was_rolled_back(node: Node) -> None:
     def hints(instance: int) -> str:
         commands = (["why"], ["run", "watch"])

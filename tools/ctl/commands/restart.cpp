@@ -44,6 +44,12 @@ exit_code handle_restart(const invocation& original) {
   if (is_plan(*answer))
     return print_action_plan(call, *answer);
   const auto shown = as_named(*answer, known->workflow_id);
+  if (text_of(*answer, "status") == "STOPPED") {
+    print(call, *answer, instance_action_page(shown, call.how));
+    call.err() << "Warning: no step has run. The workflow's run strategy has stopped this restart, "
+                  "because another run is not finished. Restart again after that run\n";
+    return exit_code::ok;
+  }
   print(call, *answer,
         instance_action_page(shown, call.how) + "The run uses version "
           + text_of(*answer, "workflow_version_id")
