@@ -12,7 +12,8 @@ from skips import unsupported
 COMMITS = {"0.3.0": "c1bb20b7", "0.4.0": "60438926", "0.5.0": "9c970f70"}
 SECONDS_MAX = 900
 FLOW = "test_flows.py::test_switches_and_loops_inside_branches_and_loops"
-# The package is also the name of its Python environment in build/.
+# The Python environments in build/. The released packages reject Airflow 3.4.
+ENVIRONMENTS = {"python": "python", "metaflow": "metaflow", "airflow": "airflow-3.3"}
 CASES = {
     ("0.3.0", "python"): [
         "test_examples.py::test_the_backfill",
@@ -52,8 +53,8 @@ def test_a_released_package_works_with_the_current_server(
     )
     if archive.returncode:
         unsupported(f"the Git history lacks the commit {COMMITS[release]} of release {release}")
-    if not (python := ROOT / "build" / package / "bin/python").exists():
-        pytest.skip(f"build/{package} is missing; run tools/dev/setup --tests")
+    if not (python := ROOT / "build" / ENVIRONMENTS[package] / "bin/python").exists():
+        pytest.skip(f"build/{ENVIRONMENTS[package]} is missing; run tools/nightly python")
     subprocess.run(["tar", "-x"], input=archive.stdout, cwd=tmp_path, check=True)
     variables = {
         name: value
