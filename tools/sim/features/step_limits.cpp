@@ -24,8 +24,14 @@ constexpr int step_limit_changes = 3;
 class step_limits_feature final : public feature {
 public:
   explicit step_limits_feature(feature_context context) : feature(std::move(context)) {
-    add_version();
-    push_and_start();
+    // The steps of a sequential chain are exempt from permits, until a change lets runs overlap.
+    // Random versions reach that case too rarely.
+    const auto is_exempt = dice(2) == 0;
+    if (is_exempt)
+      versions_.push_back({.limit = 1, .step_count = 3, .is_chain = true, .sleep_seconds = 4});
+    else
+      add_version();
+    push_and_start(is_exempt || dice(3) == 0);
   }
 
   void sabotage_read(std::string_view key, std::optional<std::string>& row) override {
@@ -69,7 +75,7 @@ private:
       count("changes with queued runs");
     if (dice(2) == 0)
       add_version();
-    push_and_start();
+    push_and_start(dice(3) == 0);
   }
 
   void add_version() {
@@ -83,14 +89,14 @@ private:
     return fmt::format("v{}-{}", version, step);
   }
 
-  /// Pushes the newest version with a random run strategy.
-  void push_and_start() {
+  /// Pushes the newest version. Unless it is sequential, it gets a random `workflow_concurrency`.
+  void push_and_start(bool is_sequential) {
     const auto& newest = versions_.back();
     std::string jobs;
     for (std::int64_t step = 0; step < newest.step_count; ++step)
       jobs += fmt::format("job: {{id: {}, type: sleep, sleep_seconds: {}}}, ",
                           step_id(versions_.size() - 1, step), newest.sleep_seconds);
-    const auto strategy = dice(3) == 0
+    const auto strategy = is_sequential
                             ? "sequential"
                             : fmt::format("parallel, workflow_concurrency: {}", 1 + dice(4));
     // The option makes the push wait for protocol 6, before which running steps cannot be counted.
