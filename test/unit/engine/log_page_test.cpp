@@ -7,7 +7,12 @@
 #include <tuple>
 
 using namespace tutti;
-using namespace tutti::engine::views::tree;
+using engine::views::tree::line_query;
+using engine::views::tree::log_blocks;
+using engine::views::tree::log_page;
+using engine::views::tree::parse_position;
+using engine::views::tree::stream_piece;
+using engine::views::tree::stream_source;
 
 namespace {
 
