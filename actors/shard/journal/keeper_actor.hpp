@@ -23,6 +23,7 @@
 #include <list>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -97,6 +98,9 @@ struct batch {
   std::vector<std::pair<shard_no, std::uint64_t>> letters; ///< receiver, number
   std::vector<std::pair<entity_id, engine::effect>> work;
   std::vector<wire::reply> replies;
+  /// Clients whose request this batch handles without a response, for example by passing it on to
+  /// another entity. If the batch is not committed, nothing else responds to them.
+  std::vector<std::uint64_t> deferred_clients;
   std::vector<std::pair<std::string, rows::stored_timer>> armed;
   std::vector<std::pair<std::uint64_t, std::uint64_t>> commits; ///< slot, commits seen
   std::vector<std::uint64_t> leaving;                           ///< slots at rest
@@ -189,6 +193,7 @@ private:
   void follow_clock();
   void recover();
   void look_for_breakpoints();
+  std::set<std::uint64_t> waiting_clients() const;
   void stop_serving(const error& why);
 
   // -- deliveries -------------------------------------------------------------------------------

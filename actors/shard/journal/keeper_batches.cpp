@@ -146,6 +146,8 @@ void shard_keeper::take(slot& who, wire::commit& x) {
     open_.work.reserve(usual_effects);
   for (auto& effect : todo.effects)
     open_.work.emplace_back(who.id, std::move(effect));
+  if (x.client != 0 && !todo.answer && !todo.refusal)
+    open_.deferred_clients.push_back(x.client);
   answer(x.client, todo);
   if (todo.at_rest)
     open_.leaving.push_back(x.slot);
@@ -296,6 +298,7 @@ void shard_keeper::close_batch() {
   if (open_.rows.empty() && open_.says_nothing() && open_.leaving.empty()) {
     pace_.on_done(open_.admitted, 0);
     open_.bytes = open_.outcomes = open_.admitted = 0;
+    open_.deferred_clients.clear();
     open_.lingers_since.reset();
     return;
   }

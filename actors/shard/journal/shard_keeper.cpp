@@ -105,6 +105,23 @@ void shard_keeper::look_for_breakpoints() {
   *deps_.entity.has_breakpoints = found || !ok;
 }
 
+/// The clients that may get no response from the next leader, because their request is not
+/// committed, or because their response is only in the memory of this node.
+std::set<std::uint64_t> shard_keeper::waiting_clients() const {
+  std::set<std::uint64_t> clients;
+  for (const auto& [number, delivery] : underway_)
+    if (delivery.client != 0)
+      clients.insert(delivery.client);
+  const auto add_clients_of = [&](const batch& uncommitted) {
+    clients.insert(uncommitted.deferred_clients.begin(), uncommitted.deferred_clients.end());
+    for (const auto& reply : uncommitted.replies)
+      clients.insert(reply.client);
+  };
+  std::ranges::for_each(in_flight_, add_clients_of);
+  add_clients_of(open_);
+  return clients;
+}
+
 /// Memory that ran ahead of the log dies here, and with it every actor of the shard.
 void shard_keeper::stop_serving(const error& why) {
   if (serving_)
@@ -115,15 +132,7 @@ void shard_keeper::stop_serving(const error& why) {
   deps_.entity.sinks->set(nullptr);
   why_not_ = why.message;
   error answer{ec::unavailable, why.message};
-  std::vector<std::uint64_t> waiting;
-  for (auto& [number, t] : underway_)
-    if (t.client != 0)
-      waiting.push_back(t.client);
-  for (auto& b : in_flight_)
-    for (auto& x : b.replies)
-      waiting.push_back(x.client);
-  for (auto& x : open_.replies)
-    waiting.push_back(x.client);
+  const auto waiting = waiting_clients();
   deps_.counters->active -= static_cast<std::int64_t>(slots_.size());
   slots_.clear();
   by_id_.clear();

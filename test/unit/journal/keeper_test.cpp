@@ -117,6 +117,31 @@ TEST_CASE("the numbers of letters go on in the next term, also when all were con
   CHECK(take_sent(x) == "3-3");
 }
 
+TEST_CASE("a restart that was passed on gets a response when its shard changes its leader") {
+  for (const auto is_committed : {false, true}) {
+    CAPTURE(is_committed);
+    keeper_world x;
+    x.lead();
+    x.start(one_expression);
+    x.lead();
+    // The run passes the restart on to its workflow, which cannot be loaded yet.
+    x.rows->fails = [](std::string_view key) { return key == engine::rows::workflow("w"); };
+    x.log_stalls = !is_committed;
+    engine::restart_instance restart;
+    restart.policy = model::run_policy::restart_from_beginning;
+    const auto client = x.ask(engine::instance_entity("w", 1, 1), engine::make_message(restart));
+    x.pass(200);
+    REQUIRE_FALSE(x.replies.contains(client));
+
+    x.rows->fails = nullptr;
+    x.log_stalls = false;
+    x.lead();
+    REQUIRE(x.replies.contains(client));
+    const auto& reply = x.replies[client];
+    CHECK((is_committed ? reply.good != nullptr : reply.bad && reply.bad->code == ec::unavailable));
+  }
+}
+
 TEST_CASE("a letter is confirmed after its commit, and counts once") {
   keeper_world x;
   x.lead();
