@@ -85,8 +85,10 @@ void extend_path(std::optional<timed_span>& path, timed_span next) {
 wait_times waits_of_attempt(const step_state& attempt, time_ms now) {
   wait_times out;
   const auto add = [&](wait_kind kind, std::int64_t duration_ms) {
+    // A parked sensor pauses between two polls, as a rescheduled one does. It needs no slot.
+    const auto counted_as = kind == wait_kind::parked ? wait_kind::rescheduled : kind;
     if (!is_wait_for_calls(attempt, kind))
-      add_wait(out, describe(kind).waits_for, duration_ms);
+      add_wait(out, describe(counted_as).waits_for, duration_ms);
   };
   const auto current = attempt.current_wait();
   add(current, waited_ms(attempt, current, now));

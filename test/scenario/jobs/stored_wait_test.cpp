@@ -1,6 +1,7 @@
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/state/earlier_runs.hpp"
 #include "runtime/engine/state/old_step_wait.hpp"
+#include "runtime/engine/state/timing.hpp"
 #include "runtime/views/summary/timing.hpp"
 #include "test/scenario/support/world.hpp"
 
@@ -27,6 +28,14 @@ public:
     request.request.tag = "db";
     request.request.max_allowed = count;
     REQUIRE(ask(permits_entity(), std::move(request)));
+  }
+
+  void park() {
+    job_update report;
+    report.step_uuid = attempt().step_uuid;
+    report.is_parked = true;
+    post_news(step_entity("wf", 1, 1, "a"), make_message(std::move(report)));
+    settle();
   }
 
   step_state attempt() const {
@@ -75,6 +84,20 @@ TEST_CASE("an attempt stores each wait, and keeps its time apart from the time o
   CHECK(w.attempt().waited == expected);
   CHECK(w.worked_ms() == 5000);
   CHECK(!w.attempt().wait);
+}
+
+TEST_CASE("the pause of a parked process does not count as waiting for a process slot") {
+  waiting_world w;
+  w.push("jobs: [job: {id: a, type: shell, command: work}]");
+  w.start();
+  w.pass(3);
+  w.begins("a");
+  w.park();
+  w.pass(20);
+  wait_times expected;
+  add_wait(expected, "rescheduled", 20'000);
+  add_wait(expected, "process", 3000);
+  CHECK(waits_of_attempt(w.attempt(), w.now) == expected);
 }
 
 TEST_CASE("a retry starts a new account, and its backoff belongs to no attempt") {
