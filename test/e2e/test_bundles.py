@@ -160,6 +160,13 @@ def test_a_bad_archive_fails_the_step_and_leaves_nothing(node, code):
     assert not (node.data / "escaped").exists()
 
 
+def test_a_step_that_fails_for_its_archive_has_lost_no_log(node):
+    run = run_bundle(node, b"no zip")
+    assert run.wait() == "FAILED"
+    tree = f"/workflows/{run.name}/instances/{run.instance}/runs/1/tree"
+    assert node.get(f"{tree}/log")["omissions"] == []
+
+
 def test_an_archive_that_unpacks_to_too_much_is_rejected(node):
     reason, message = run_bundle(node, archive({"zeros": bytes(257 << 20)})).failure()
     assert reason == "invalid_files"

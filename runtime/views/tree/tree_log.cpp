@@ -30,9 +30,15 @@ constexpr std::size_t log_omissions_max = 100;
 /// Whether the attempt should have a log, so that its absence is worth reporting.
 bool has_started_process(const step_state& state) {
   using namespace failure_reason;
-  const auto unstarted = {start_failed, invalid_command, secret_unavailable, isolation_unavailable};
-  return state.process
-         && (!state.failure || std::ranges::count(unstarted, state.failure->reason) == 0);
+  if (!state.process)
+    return false;
+  // Files can fail before or after the process. Only a process that has run has used memory.
+  if (state.process->peak_memory_bytes > 0 || !state.failure)
+    return true;
+  const auto unstarted
+    = {start_failed,  invalid_command,      secret_unavailable,      isolation_unavailable,
+       invalid_files, file_transfer_failed, environment_build_failed};
+  return std::ranges::count(unstarted, state.failure->reason) == 0;
 }
 
 /// Visits a subtree depth first, until the work of one request is done. The walk pauses only after
