@@ -448,3 +448,20 @@ def test_a_restart_overrides_a_whole_reference_with_the_same_type(node):
 def test_validation_rejects_a_template_that_could_not_run(node, keys, job, message):
     file = node.file(document("template", "bad", f"job: {{id: a, {job}}}", keys))
     assert message in text_of(node.tutti("validate", file, "-o", "text", code=4))
+
+
+@pytest.mark.parametrize("suffix", ["yaml", "json"])
+@pytest.mark.parametrize(
+    ("change", "code", "message"),
+    [({}, 0, "valid"), ({"step_type": "Teleport"}, 4, "Teleport"), ({"job_type": ""}, 4, "job")],
+)
+def test_validation_of_maestros_form_predicts_its_push(
+    node, tmp_path, suffix, change, code, message
+):
+    definition = {"job_type": f"checked{next(NUMBERS)}", "step_type": "NoOp", "params": {}} | change
+    template = {"owner": "ana", "status": "stable", "support": "ana", "definition": definition}
+    file = tmp_path / f"template.{suffix}"
+    lines = [f"{key}: {json.dumps(value)}\n" for key, value in template.items()]
+    file.write_text(json.dumps(template) if suffix == "json" else "".join(lines))
+    assert message in text_of(node.tutti("validate", file, "-o", "text", code=code))
+    node.tutti("template", "push", file, code=code)

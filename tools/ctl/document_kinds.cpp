@@ -1,14 +1,18 @@
 #include "tools/ctl/document_kinds.hpp"
 
 #include "actors/api/templates/checks.hpp"
+#include "actors/api/workflows/template_body.hpp"
 #include "actors/api/workflows/yaml_definition.hpp"
 #include "actors/executors/scheduler/process_language.hpp"
 #include "runtime/dsl/connection_reader.hpp"
 #include "runtime/dsl/document.hpp"
+#include "runtime/dsl/project_file.hpp"
 #include "runtime/dsl/signals/declaration_reader.hpp"
 #include "runtime/dsl/sink_reader.hpp"
 #include "runtime/dsl/sources/reader.hpp"
 #include "runtime/dsl/template_reader.hpp"
+#include "runtime/dsl/yaml_json.hpp"
+#include "runtime/model/json.hpp"
 
 #include <boost/json.hpp>
 
@@ -97,6 +101,19 @@ bool is_data_document(std::string_view text, bool is_json) {
   const auto has_name = value.find(kind->name_field) || root->find(kind->name_field);
   return value.kind == dsl::node_kind::scalar || value.kind == dsl::node_kind::list
          || (root->entries.size() > 1 && !has_name);
+}
+
+bool is_maestro_template(std::string_view text) {
+  const auto kind = dsl::document_kind_in(text);
+  return kind && *kind == template_document.key && !dsl::is_template_document(text);
+}
+
+status check_maestro_template(std::string_view text, bool is_json) {
+  const auto document = TUTTI_TRY(is_json ? model::parse_text(text) : dsl::yaml_to_json(text));
+  auto request = TUTTI_TRY(model::from_json<model::job_template_create_request>(document));
+  const auto checked = TUTTI_TRY(http::template_from_body(std::move(request), {}));
+  TUTTI_TRY(http::check_template(*checked.definition, {}, {}, *actors::process_language(), {}));
+  return unit{};
 }
 
 const document_kind* document_kind_of(std::string_view text) {

@@ -6,6 +6,7 @@
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/actions/send_definition.hpp"
 #include "tools/ctl/command.hpp"
+#include "tools/ctl/document_kinds.hpp"
 #include "tools/ctl/invocation.hpp"
 #include "tools/ctl/project/directory_scan.hpp"
 #include "tools/ctl/project/push_project.hpp"
@@ -62,6 +63,11 @@ result<check_result> check_file(const server_link* server, const std::string& na
     return definitions.error();
   check_result checked{name, {}, {}};
   for (const auto& file : definitions->files) {
+    if (is_maestro_template(file.text)) {
+      if (const auto valid = check_maestro_template(file.text, file.json); !valid)
+        std::ranges::move(mistakes_of(file, valid.error()), std::back_inserter(checked.mistakes));
+      continue;
+    }
     const auto found = server && !file.kind() ? examine_remotely(*server, file, checked.dangling)
                                               : examine(file);
     if (!found)
