@@ -1,5 +1,4 @@
-"""Locates the file of a DuckDB or SQLite connection, and checks that a sandbox or a pod would not
-discard it.
+"""Locates the file of a DuckDB or SQLite connection, and checks that it outlives the step.
 
 In a sandbox or a pod, a path can lead to a temporary file system. The driver would create an empty
 database there, and the step would succeed although its writes are lost. So the path's mount is
@@ -11,9 +10,14 @@ from __future__ import annotations
 import os
 import re
 import urllib.parse
+from collections.abc import Mapping
+from typing import Any
 
 from tutti._data.connection import Connection
 from tutti._data.errors import DataError
+from tutti._runtime.run_warnings import warn
+from tutti._values import project_directory
+from tutti._values.project_copy import is_among, output_paths
 
 MEMORY = ":memory:"
 _SANDBOX_DIRECTORY = "/step/"
@@ -43,6 +47,25 @@ def path_of(connection: Connection) -> str:
     path = os.path.normpath("/" + path.lstrip("/"))
     check_persistent(path, f"connection {connection.name}")
     return path
+
+
+def warn_if_discarded(connection: Connection, params: Mapping[str, Any]) -> None:
+    """Call this for a database that the step has opened for writing. `params` are the step's."""
+    directory = os.environ.get("TUTTI_WORK_DIR")
+    if not directory or not connection.url.startswith(("duckdb:///./", "sqlite:///./")):
+        return
+    path, directory = os.path.realpath(path_of(connection)), os.path.realpath(directory)
+    listed = params.get("output_files") or []
+    kept = set(output_paths([listed] if isinstance(listed, str) else listed, directory))
+    if not project_directory.is_below(path, directory) or is_among(path, kept):
+        return
+    hint = "" if project_directory.of_step() else f". {project_directory.IN_PLACE_HINT}"
+    # A throwaway database may be intended. This reason never fails a step.
+    warn(
+        "files_overwritten",
+        f"connection {connection.name} writes to {os.path.relpath(path, directory)} in the step's working directory, "
+        f"which is deleted. To keep the database, use an absolute path, or list the file in output_files{hint}",
+    )
 
 
 def is_sandboxed() -> bool:

@@ -14,6 +14,7 @@ from typing import Any
 
 from tutti._data import (
     connection,
+    database_file,
     drivers,
     expectation,
     external_id,
@@ -68,6 +69,8 @@ def main(params: dict[str, Any]) -> None:
         )
     read_only = all(statement.is_read_only for statement in statements)
     with drivers.connect(target, read_only=read_only) as database:
+        if not read_only:
+            database_file.warn_if_discarded(target, params)
         return transaction.run_once(
             database,
             lambda: _run(database, statements, bindings, params, check, partitions),

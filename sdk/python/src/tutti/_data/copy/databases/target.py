@@ -55,6 +55,7 @@ def write(
             link, options={"storage_compatibility_version": "v1.0.0"} | link.options
         )
     with drivers.connect(link) as database:
+        database_file.warn_if_discarded(link, settings.params)
 
         def work() -> Report:
             table = open_target(database, location.table, settings)
