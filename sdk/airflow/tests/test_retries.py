@@ -3,7 +3,7 @@
 from airflow_harness import finished, make_folder, results, tutti
 
 RETRIED = """
-with DAG("retried"):
+with DAG("backs_off"):
     @task(
         retries=1,
         retry_delay=datetime.timedelta(hours=1),
@@ -20,8 +20,8 @@ with DAG("retried"):
 
 
 def test_a_retry_follows_the_backoff_of_the_task(node, tmp_path):
-    tutti(node, "run", make_folder(tmp_path, retried=RETRIED) / "retried.py", "--detach")
-    finished(node, "retried")
-    assert results(node, "retried") == {"flaky": 2}
-    first = node.get("/workflows/retried/instances/1/runs/1/steps/flaky/attempts/1")
+    tutti(node, "run", make_folder(tmp_path, backs_off=RETRIED) / "backs_off.py", "--detach")
+    finished(node, "backs_off")
+    assert results(node, "backs_off") == {"flaky": 2}
+    first = node.get("/workflows/backs_off/instances/1/runs/1/steps/flaky/attempts/1")
     assert "ValueError: only the first time" in str(first["timeline"])

@@ -7,7 +7,6 @@ import subprocess
 import sys
 import sysconfig
 
-import pytest
 from airflow_harness import (
     HEADER,
     load,
@@ -246,8 +245,9 @@ def test_a_dag_without_tasks_replaces_only_another_such_dag(node, tmp_path):
     ] == ["old", "new"]
 
 
-@pytest.mark.skipif(environment.tested_version() in ("3.2", "3.3"), reason="they keep all events")
-def test_the_events_of_a_pause_are_dropped_or_the_check_warns(node, tmp_path):
+def test_the_events_of_a_pause_are_dropped_only_without_catchup_and_since_airflow_3_4(
+    node, tmp_path
+):
     schedules = {
         "each": "Asset('a') | Asset('b')",
         "each_catchup": "Asset('a'), catchup=True",
@@ -263,6 +263,10 @@ def test_the_events_of_a_pause_are_dropped_or_the_check_warns(node, tmp_path):
     dags = json.loads(tutti(node, "airflow", "check", folder).stdout)["dags"]
     assert [one["dag_id"] for one in dags if one["warnings"]] == []
     tutti(node, "push", folder)
+    if environment.tested_version() in ("3.2", "3.3"):
+        workflow = node.get("/workflows/each/versions/default")["workflow"]
+        assert workflow["signal_triggers"] and "drop_events_while_paused" not in workflow
+        return
     for name in schedules:
         tutti(node, "workflow", "pause", name)
     tutti(node, "signal", "send", "airflow/assets/a")
