@@ -263,6 +263,7 @@ json_result trigger_run(call& in) {
   const auto dag = TUTTI_TRY(in.read.current(in.workflow_id()));
   body_reader body{in.req};
   const auto conf = body.object("conf");
+  require_default(body, "drain_dag", false);
   const auto requested = TUTTI_TRY(requested_run(in, *dag, body));
   TUTTI_TRY(check_conf(in, *dag, conf));
   const auto can_edit = may(in.req,
@@ -307,13 +308,18 @@ json_result clear_task_instances(call& in) {
   body_reader body{in.req};
   view::clear_request request{.only_failed = body.flag("only_failed", true),
                               .include_upstream = body.flag("include_upstream", false),
-                              .include_downstream = body.flag("include_downstream", false)};
+                              .include_downstream = body.flag("include_downstream", false),
+                              // Clients before Airflow 3.4 omit it, and expect the state to stay.
+                              .keep_task_state = body.flag("keep_task_state", true),
+                              .now = in.deps.now()};
   read_task_ids(body, request);
   const auto is_dry_run = body.flag("dry_run", true);
   const auto on_latest = body.flag("run_on_latest_version", true);
   require_default(body, "reset_dag_runs", true);
   require_default(body, "only_running", false);
   require_default(body, "prevent_running_task", false);
+  // Both values mean the same, because a push rejects Airflow's task loops.
+  body.flag("include_later_loop_iterations", true);
   view::clear_plan plan;
   for (const auto& name : TUTTI_TRY(runs_to_clear(in, body))) {
     const auto run = TUTTI_TRY(view::read_dag_run(in.read, name));

@@ -1,5 +1,11 @@
 #include "runtime/views/airflow/clearing.hpp"
 
+#include "runtime/engine/entities/workflow/state_store.hpp"
+#include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/rows/rows.hpp"
+
+#include <fmt/format.h>
+
 #include <algorithm>
 
 // Translates Airflow's "clear task instances" into restarts. Airflow clears an arbitrary set of
@@ -95,6 +101,27 @@ status check_groups(const run_tasks& run, const task_list& selected, const clear
   return unit{};
 }
 
+/// Rejects the request if the task has an entry in its state store. `task_store` in the package
+/// tutti-airflow writes the keys with this prefix.
+status check_no_stored_state(const dag_reader& read, const run_name& run, const task_instance& task,
+                             time_ms now) {
+  const auto prefix = fmt::format("airflow/{}/{}/{}/", run.instance_id, task.task_id,
+                                  task.map_index);
+  const auto [begin, end] = rows::range_of_prefix(state_entry_key(run.workflow_id, prefix));
+  auto has_state = false;
+  TUTTI_TRY(scan_rows<state_entry>(read.rows().of(workflow_entity(run.workflow_id)), begin, end,
+                                   [&](std::string_view, const state_entry& entry) {
+                                     has_state = !entry.has_expired(now);
+                                     return !has_state;
+                                   }));
+  if (!has_state)
+    return unit{};
+  return bad_request(fmt::format(
+    "the task `{}` has stored state, which Tutti does not discard; set keep_task_state to true, or "
+    "delete the keys that start with `{}` from the state store of the workflow {}",
+    task.task_id, prefix, run.workflow_id));
+}
+
 } // namespace
 
 status plan_clear(dag_reader& read, const dag_run& run, const clear_request& request,
@@ -111,6 +138,8 @@ status plan_clear(dag_reader& read, const dag_run& run, const clear_request& req
   // Only the first selected tasks need a restart, since it repeats those downstream.
   std::map<std::size_t, task_list> roots;
   for (const auto* task : selected) {
+    if (!request.keep_task_state)
+      TUTTI_TRY(check_no_stored_state(read, run.name, *task, request.now));
     plan.records.push_back(task->record);
     if (!downstream[task->position] && !task->state.empty())
       roots[task->position].push_back(task);

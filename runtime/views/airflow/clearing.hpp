@@ -12,6 +12,9 @@ struct clear_request {
   bool only_failed = false;
   bool include_upstream = false;
   bool include_downstream = false;
+  /// A restart keeps a task's state store. So if this is false, the tasks must have stored nothing.
+  bool keep_task_state = true;
+  time_ms now = 0; ///< for the expiry of that state
 };
 
 struct clear_plan {

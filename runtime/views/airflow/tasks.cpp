@@ -194,6 +194,7 @@ private:
     record["id"] = model::name_uuid(
       model::run_identity(run_.name.workflow_id, run_.name.instance_id, index) + id);
     record["map_index"] = index;
+    record["in_loop"] = false; // A push rejects Airflow's task loops.
     record["max_tries"] = retries_of(task);
     record["operator"] = task.description.value_or("");
     record["executor_config"] = "{}";

@@ -298,6 +298,37 @@ def test_schedules_sensors_and_restarts_continue_from_imported_history(airflow, 
     assert (node.folder / "trace").read_text() == "total -1\ndone -1\n"
 
 
+def test_a_clear_that_must_discard_a_tasks_state_is_rejected_if_there_is_some(tmp_path):
+    source = """
+    with DAG("resuming"):
+        @task
+        def submit(stores, task_state_store=None):
+            if stores:
+                task_state_store.set("job", 7)
+
+        submit.override(task_id="plain")(True)
+        submit.expand(stores=[False, True])
+    """
+    node = Node(tmp_path, "--process-slots", 1, "--shards", 2)
+    try:
+        tutti(node, "push", make_folder(tmp_path / "project", main=source))
+        api = Client(node.url)
+        run_id = api.runs.trigger_dag_run("resuming", {}).dag_run_id
+        assert api.follow("resuming", run_id).state == "success"
+
+        def clear(task, **options):
+            body = {"dag_run_id": run_id, "task_ids": [task], "only_failed": False, **options}
+            return api.send("POST", "/dags/resuming/clearTaskInstances", body)
+
+        for task in ("plain", ["submit", 1]):
+            assert "has stored state" in clear(task, keep_task_state=False).json()["detail"]
+            assert clear(task, keep_task_state=True).status_code == 200
+            assert clear(task).status_code == 200
+        assert clear(["submit", 0], keep_task_state=False).status_code == 200
+    finally:
+        node.stop()
+
+
 def test_the_run_role_triggers_a_dag_whose_task_calls_the_api(tmp_path):
     source = """
     with DAG("caller", params={"region": "north"}):

@@ -89,6 +89,18 @@ def test_the_official_client_triggers_follows_and_clears_a_run(node, api):
     assert api.token not in json.dumps(audit)
 
 
+def test_the_official_client_clears_tasks_with_its_defaults(node, api):
+    push(node, "orders", "false")
+    run_id = api.runs.trigger_dag_run("orders", {}).dag_run_id
+    assert api.follow("orders", run_id).state == "failed"
+    push(node, "orders", "true")
+    cleared = api.instances.post_clear_task_instances(
+        "orders", {"dag_run_id": run_id, "dry_run": False}
+    )
+    assert [task.task_id for task in cleared.task_instances] == ["load"]
+    assert api.follow("orders", run_id).state == "success"
+
+
 def test_roles_apply(node, api):
     assert (
         httpx.post(
@@ -126,6 +138,7 @@ def test_roles_apply(node, api):
         ("GET", "/dags/orders/dagRuns?conf_contains=a", None, 400, "conf_contains"),
         ("GET", "/dags/orders/dagRuns?order_by=conf", None, 400, "order_by"),
         ("POST", "/dags/orders/dagRuns", {"partition_key": "a"}, 422, "partition_key"),
+        ("POST", "/dags/orders/dagRuns", {"drain_dag": True}, 422, "drain_dag"),
         ("POST", "/dags/orders/dagRuns", {"logical_date": "2999-01-01T00:00:00Z"}, 400, "future"),
         ("POST", "/dags/orders/clearTaskInstances", {"only_running": True}, 422, "only_running"),
     ],
