@@ -60,9 +60,11 @@ class Host:
         self.external_id = self._env.get("TUTTI_EXTERNAL_ID", "")
 
     def start(self):
+        # A node resets the signals too. Tests in a shell's background job inherit an ignored SIGINT.
+        command = ["/usr/bin/env", "--default-signal", *self._command]
         with (self._files / "log").open("w") as log:
             self.process = subprocess.Popen(
-                self._command, cwd=self.work_directory, env=self._env, stdout=log, stderr=log
+                command, cwd=self.work_directory, env=self._env, stdout=log, stderr=log
             )
         return self
 
