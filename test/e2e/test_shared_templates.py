@@ -464,4 +464,5 @@ def test_validation_of_maestros_form_predicts_its_push(
     lines = [f"{key}: {json.dumps(value)}\n" for key, value in template.items()]
     file.write_text(json.dumps(template) if suffix == "json" else "".join(lines))
     assert message in text_of(node.tutti("validate", file, "-o", "text", code=code))
+    assert f"tutti template push {file}" in text_of(node.tutti("push", file, "-o", "text", code=4))
     node.tutti("template", "push", file, code=code)

@@ -9,6 +9,7 @@
 #include "tools/ctl/api/start_run.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/dev/dev_python.hpp"
+#include "tools/ctl/document_kinds.hpp"
 #include "tools/ctl/invocation.hpp"
 #include "tools/ctl/output/plan_pages.hpp"
 #include "tools/ctl/project/directory_scan.hpp"
@@ -141,6 +142,11 @@ exit_code handle_push(const invocation& call) {
     return report_load_error(call, definitions.error());
   if (definitions->files.size() == 1 && definitions->files.front().kind())
     return push_document(call, definitions->files.front());
+  if (definitions->files.size() == 1 && is_maestro_template(definitions->files.front().text)) {
+    const auto& name = definitions->files.front().name;
+    return report(call, bad_request(name + " is a template in Maestro's form, not a workflow"),
+                  "tutti template push " + shell_operand(name));
+  }
   if (const auto ok = check_push_flags(call.given, definitions->files.size()); !ok)
     return report_usage(call, ok.error().message);
   for (const auto& file : definitions->files)
