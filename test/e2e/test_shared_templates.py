@@ -465,4 +465,5 @@ def test_validation_of_maestros_form_predicts_its_push(
     file.write_text(json.dumps(template) if suffix == "json" else "".join(lines))
     assert message in text_of(node.tutti("validate", file, "-o", "text", code=code))
     assert f"tutti template push {file}" in text_of(node.tutti("push", file, "-o", "text", code=4))
+    assert "tutti template push" in text_of(node.tutti("push", tmp_path, "-o", "text", code=4))
     node.tutti("template", "push", file, code=code)

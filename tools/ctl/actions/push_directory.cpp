@@ -6,6 +6,7 @@
 #include "tools/ctl/actions/send_definition.hpp"
 #include "tools/ctl/api/plans.hpp"
 #include "tools/ctl/api/start_run.hpp"
+#include "tools/ctl/document_kinds.hpp"
 #include "tools/ctl/output/plan_pages.hpp"
 #include "tools/ctl/project/loading.hpp"
 
@@ -53,6 +54,9 @@ result<std::vector<diagnostic>> errors_before_push(const server_link& link,
   const auto response = send_definition(link, "PUT", route, file, file.text);
   if (response)
     return std::vector<diagnostic>{};
+  if (is_maestro_template(file.text))
+    return diagnostics_of({"this is a template in Maestro's form, not a workflow; move it out of "
+                           "the directory, and store it with 'tutti template push'"});
   if (response.error().code != ec::bad_request && response.error().code != ec::unprocessable)
     return error{response.error().code, file.name + ": " + response.error().message};
   return mistakes_of(file, response.error());
