@@ -4,6 +4,7 @@
 #include "runtime/engine/entities/step/retry.hpp"
 #include "runtime/engine/rules/graph/carried_leaves.hpp"
 #include "runtime/engine/state/resets.hpp"
+#include "runtime/engine/state/step_failure.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/params/defaults.hpp"
@@ -509,6 +510,11 @@ no_log why_no_log(const shard_reader& from, const run_name& name, const std::str
                               + state->pod->name + "'"}};
   if (state->http || (!model::step_types::runs_process(type) && type != model::step_type::worker))
     return {false, {ec::not_found, out + ", which has no process and no logs"}};
+  if (has_failed_before_process(*state))
+    return {false,
+            {ec::not_found, "attempt " + std::to_string(state->attempt) + " of step [" + step_id
+                              + "] has no logs, because it failed before its process started: "
+                              + failure_text(*state)}};
   auto over = model::is_terminal(state->state.status);
   return {!over,
           {ec::not_found, "attempt " + std::to_string(state->attempt) + " of step [" + step_id

@@ -167,6 +167,14 @@ def test_a_step_that_fails_for_its_archive_has_lost_no_log(node):
     assert node.get(f"{tree}/log")["omissions"] == []
 
 
+def test_the_logs_of_a_step_without_a_process_name_its_failure(node):
+    run = run_bundle(node, archive({"../escaped": "text"}))
+    assert run.wait() == "FAILED"
+    error = node.tutti("logs", run.name, run.instance, "a", "-o", "text", code=4).stderr
+    assert "before its process started" in error
+    assert "../escaped" in error
+
+
 def test_an_archive_that_unpacks_to_too_much_is_rejected(node):
     reason, message = run_bundle(node, archive({"zeros": bytes(257 << 20)})).failure()
     assert reason == "invalid_files"

@@ -67,6 +67,17 @@ std::string job_error_line(const step_state& attempt) {
            : std::string{};
 }
 
+bool has_failed_before_process(const step_state& attempt) {
+  using namespace failure_reason;
+  // Files can fail before or after the process. Only a process that has run has used memory.
+  if (!attempt.failure || (attempt.process && attempt.process->peak_memory_bytes > 0))
+    return false;
+  const auto unstarted
+    = {start_failed,  invalid_command,      secret_unavailable,      isolation_unavailable,
+       invalid_files, file_transfer_failed, environment_build_failed};
+  return std::ranges::count(unstarted, attempt.failure->reason) > 0;
+}
+
 std::string failure_with_cause(const step_state& attempt) {
   if (!has_cause_below(attempt) || !last_error(attempt.timeline).empty())
     return failure_text(attempt);

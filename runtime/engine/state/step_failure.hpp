@@ -16,6 +16,9 @@ std::string failure_text(const step_state& attempt);
 /// The job's own error line where it explains the failure without further context; else empty.
 std::string job_error_line(const step_state& attempt);
 
+/// Whether the attempt has failed while its process was prepared, so that it never had a log.
+bool has_failed_before_process(const step_state& attempt);
+
 /// `failure_text`, with the cause within its subworkflow or loop.
 std::string failure_with_cause(const step_state& attempt);
 

@@ -1,7 +1,7 @@
 #include "runtime/views/tree/tree_log.hpp"
 
-#include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/messages/interval_algebra.hpp"
+#include "runtime/engine/state/step_failure.hpp"
 #include "runtime/views/tree/node.hpp"
 
 #include <algorithm>
@@ -29,16 +29,7 @@ constexpr std::size_t log_omissions_max = 100;
 
 /// Whether the attempt should have a log, so that its absence is worth reporting.
 bool has_started_process(const step_state& state) {
-  using namespace failure_reason;
-  if (!state.process)
-    return false;
-  // Files can fail before or after the process. Only a process that has run has used memory.
-  if (state.process->peak_memory_bytes > 0 || !state.failure)
-    return true;
-  const auto unstarted
-    = {start_failed,  invalid_command,      secret_unavailable,      isolation_unavailable,
-       invalid_files, file_transfer_failed, environment_build_failed};
-  return std::ranges::count(unstarted, state.failure->reason) == 0;
+  return state.process && !has_failed_before_process(state);
 }
 
 /// Visits a subtree depth first, until the work of one request is done. The walk pauses only after
