@@ -258,6 +258,8 @@ def test_members_without_options_keep_history_and_files(start_cluster, tmp_path)
 
     cluster = start_cluster(make_node=make_node)
     node = cluster.add("--labels", "new")
+    cluster.wait_until_whole()
+    cluster.wait_until_balanced()
     node.run(
         "workflow: {id: train, owner: ana, jobs: [{job: {id: a, type: shell, script: head -c 5000000 /dev/zero > model.bin,"
         " output_files: [model.bin], node_labels: [new]}}]}"
