@@ -17,7 +17,7 @@
     <dependency>
       <groupId>tutti</groupId>
       <artifactId>tutti-java</artifactId>
-      <version>0.6.0</version>
+      <version>0.7.0-SNAPSHOT</version>
     </dependency>
   </dependencies>
 

@@ -3,7 +3,7 @@
 #   docker build -t tutti -f packaging/container/Dockerfile build/packages
 ARG BASE=docker.io/library/debian:12-slim
 FROM ${BASE}
-LABEL org.opencontainers.image.version="0.6.0"
+LABEL org.opencontainers.image.version="0.7.0-dev"
 
 # The user is created first, so that its ID is the same in every build. The driver of SQL Server needs the two libraries.
 RUN --mount=type=bind,target=/packages \

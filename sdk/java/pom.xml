@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>tutti</groupId>
   <artifactId>tutti-java</artifactId>
-  <version>0.6.0</version>
+  <version>0.7.0-SNAPSHOT</version>
   <name>Tutti for Java</name>
   <description>A workflow builder, a client and a worker library for Tutti</description>
   <licenses>

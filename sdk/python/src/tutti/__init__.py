@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import importlib
 
-__version__ = "0.6.0"
+__version__ = "0.7.0.dev0"
 
 # Every step imports this package, so a name loads its module only when it is used.
 _EXPORTS = {
