@@ -4,7 +4,6 @@ import sys
 
 import pytest
 from copy_harness import Copier
-from edition_fixture import edition_of_test_file  # noqa: F401
 from harness import ROOT, Node
 from mariadb_harness import Mariadb, lazy_certificates
 from minio_harness import Minio
@@ -13,6 +12,7 @@ from scratch import delete_scratch  # noqa: F401
 from skips import pytest_make_collect_report, pytest_runtest_makereport, pytest_sessionfinish  # noqa: F401
 from spark_harness import Standalone
 from warehouse_clients import ClickhouseClient
+from yaml_format_fixtures import in_maestro_format, in_strict_format  # noqa: F401
 
 
 @pytest.fixture(scope="module")

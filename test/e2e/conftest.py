@@ -3,7 +3,6 @@
 import subprocess
 
 import pytest
-from edition_fixture import edition_of_test_file  # noqa: F401
 from harness import BIN, ROOT, Cluster, Node
 from minio_harness import Minio
 from scratch import delete_scratch  # noqa: F401
@@ -14,6 +13,7 @@ from skips import (  # noqa: F401
     pytest_runtest_makereport,
     pytest_sessionfinish,
 )
+from yaml_format_fixtures import in_maestro_format, in_strict_format  # noqa: F401
 
 
 @pytest.fixture(scope="module")

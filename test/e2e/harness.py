@@ -13,7 +13,7 @@ import subprocess
 import time
 import warnings
 
-from edition_harness import with_edition, yaml_with_edition
+from yaml_format import in_default_format
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BIN = pathlib.Path(os.environ.get("TUTTI_BIN", ROOT / "build/dev/bin")).resolve()
@@ -152,7 +152,7 @@ class Node:
             sent["Content-Type"] = "application/json"
             text = body if isinstance(body, str) else json.dumps(body)
             is_yaml = path.partition("?")[0].endswith("/workflows/yaml")
-            body = (yaml_with_edition(text) if is_yaml else text).encode()
+            body = (in_default_format(text) if is_yaml else text).encode()
         connection = http.client.HTTPConnection(self.address, timeout=PATIENCE)
         try:
             connection.request(method, path, body, sent | (headers or {}))
@@ -185,7 +185,7 @@ class Node:
 
     def file(self, text, name="workflow.yaml"):
         path = self.folder / name
-        path.write_text(with_edition(text, str(name)))
+        path.write_text(in_default_format(text) if path.suffix in {".yaml", ".yml"} else text)
         return path
 
     def push(self, yaml):

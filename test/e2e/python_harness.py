@@ -8,9 +8,9 @@ import shutil
 import tempfile
 
 import pytest
-from edition_harness import with_params
 from harness import Node, eventually
 from isolation_harness import definition, need_namespaces
+from yaml_format import with_params
 
 NUMBERS = itertools.count()
 UNFINISHED = ("CREATED", "IN_PROGRESS")

@@ -7,8 +7,8 @@ import os
 import threading
 from pathlib import Path
 
-from edition_harness import is_maestro_format
 from harness import eventually
+from yaml_format import is_maestro_format
 
 MANUAL = {"initiator": {"type": "MANUAL"}}
 

@@ -4,9 +4,9 @@ import datetime
 import json
 import signal
 
-from edition_harness import with_params
 from harness import eventually
 from partition_harness import push
+from yaml_format import with_params
 
 FIRST_HOUR = datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC)
 HOUR_MS = 3_600_000

@@ -4,10 +4,10 @@ import contextlib
 import sys
 
 import pytest
-from edition_fixture import edition_of_test_file  # noqa: F401
 from harness import ROOT, Node
 from pod_harness import PodNamespace, RealKubernetes
 from skips import pytest_make_collect_report, pytest_runtest_makereport, pytest_sessionfinish  # noqa: F401
+from yaml_format_fixtures import in_maestro_format, in_strict_format  # noqa: F401
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -3,9 +3,9 @@
 import shutil
 
 import pytest
-from edition_fixture import edition_of_test_file  # noqa: F401
 from harness import Node
 from java_harness import REPOSITORY, VERSION, maven
+from yaml_format_fixtures import in_maestro_format, in_strict_format  # noqa: F401
 
 
 @pytest.fixture(scope="session")

@@ -8,13 +8,13 @@ import sys
 import tempfile
 
 import pytest
-from edition_fixture import edition_of_test_file  # noqa: F401
 from harness import Node
 from metaflow_harness import AWS_SECRETS, BOB_UID, PYTHON, sandboxing_node
 from minio_harness import Minio
 from role_harness import User
 from skips import pytest_make_collect_report, pytest_runtest_makereport, pytest_sessionfinish  # noqa: F401
 from wheel_harness import install_sdk_wheels
+from yaml_format_fixtures import in_maestro_format, in_strict_format  # noqa: F401
 
 ROOT = tempfile.TemporaryDirectory(prefix="tutti-metaflow-")
 FLOWS = pathlib.Path(

@@ -3,11 +3,11 @@ import pathlib
 import sys
 
 import pytest
-from edition_fixture import edition_of_test_file  # noqa: F401
 from harness import BIN
 from projects import project_fixture  # noqa: F401
 from scratch import delete_scratch  # noqa: F401
 from skips import pytest_make_collect_report, pytest_runtest_makereport, pytest_sessionfinish  # noqa: F401
+from yaml_format_fixtures import in_maestro_format, in_strict_format  # noqa: F401
 
 from tutti.testing import Node
 
