@@ -320,12 +320,12 @@ std::vector<param_spec> column_entries() {
   return {
     {.name = "evolve",
      .type = param_type::boolean,
-     .help = "Whether a table gets new columns and wider types when the rows need them. The "
-             "default depends on the [edition](editions.md)",
+     .help = "Whether a table gets new columns and wider types when the rows need them. "
+             "Default: `true`",
      .min_protocol = settings_protocol_6},
     {.name = "new_columns",
-     .help = "What happens to a source column that the target lacks. Default: `fail`, unless "
-             "`evolve` is set",
+     .help = "What happens to a source column that the target lacks. Default: `add` for a "
+             "table that can `evolve`, and otherwise `fail`",
      .choices = {"fail", "add", "ignore"},
      .min_protocol = settings_protocol_5},
     {.name = "column_names",
@@ -414,12 +414,13 @@ std::vector<param_spec> entries() {
     {.name = "bulk",
      .type = param_type::boolean,
      .help = "Whether a warehouse is [loaded in bulk](../reference/databases.md#warehouse-loads). "
-             "Default: true in edition 2",
+             "Default: `true`",
      .in_form = false,
      .min_protocol = settings_protocol_6},
     {.name = "allow_empty",
      .type = param_type::boolean,
-     .help = "Whether a source without rows is accepted",
+     .help = "Whether a source without rows is accepted, and whether `delete_missing` may delete "
+             "most rows of the table",
      .default_value = value{false}},
     {.name = "text_rows",
      .type = param_type::integer,
