@@ -1,5 +1,5 @@
 # Runs cargo and puts the archive where the build expects it. Called by storage/raft/CMakeLists.txt
-# with CARGO, SOURCE_DIR, TARGET_DIR, ARCHIVE, BUILD_TYPE.
+# with CARGO, SOURCE_DIR, TARGET_DIR, ARCHIVE, BUILD_TYPE. With CLIPPY, as from tools/dev/lint.py, it only lints.
 
 # raft-proto takes the protoc of the PATH if it likes its version. The one that its build crate
 # brings is the same everywhere.
@@ -36,6 +36,11 @@ set(ENV{CARGO_TARGET_DIR} ${TARGET_DIR})
 if(NOT BUILD_TYPE STREQUAL Release)
   set(ENV{CARGO_PROFILE_RELEASE_OPT_LEVEL} 0)
   set(ENV{CARGO_PROFILE_RELEASE_LTO} off)
+endif()
+if(CLIPPY)
+  execute_process(COMMAND ${CARGO} clippy --release --locked --quiet --message-format=short -- --cap-lints=warn
+                  WORKING_DIRECTORY ${SOURCE_DIR} COMMAND_ERROR_IS_FATAL ANY)
+  return()
 endif()
 execute_process(COMMAND ${CARGO} build --release --locked --quiet
                 WORKING_DIRECTORY ${SOURCE_DIR} RESULT_VARIABLE failed)

@@ -134,3 +134,34 @@ def test_a_check_of_one_file_does_not_hide_a_finding_in_a_template_that_it_uses(
     )
     checkout.lint("--only", "runtime/user.cpp")
     assert "runtime/ratio.hpp:5:" in checkout.lint().stdout
+
+
+def test_shell_scripts_are_checked_unless_they_are_exempt(tmp_path):
+    checkout = Checkout(tmp_path)
+    checkout.write("tools/dev/lint_exempt.txt", "tools/old\n")
+    for name in ("tools/old", "tools/new"):
+        checkout.write(name, "#!/usr/bin/env bash\nrm $1\n")
+    result = checkout.lint("--linter", "shell")
+    assert result.returncode == 1
+    assert [x.partition(" ")[0] for x in result.stdout.strip().splitlines()] == ["tools/new:2:4:"]
+
+
+def test_rust_files_are_checked_unless_they_are_exempt(tmp_path):
+    if not shutil.which("cargo-clippy"):
+        skips.unsupported("Clippy is not installed, and that of Ubuntu 24.04 is too old")
+    checkout = Checkout(tmp_path)
+    checkout.write("tools/dev/lint_exempt.txt", "core/src/lib.rs\n")
+    checkout.write(
+        "core/Cargo.toml", '[package]\nname = "a"\nversion = "0.1.0"\nedition = "2021"\n'
+    )
+    checkout.write("core/Cargo.lock", 'version = 3\n\n[[package]]\nname = "a"\nversion = "0.1.0"\n')
+    checkout.write("core/src/lib.rs", "pub mod new;  pub fn one() -> u8 { return 1; }\n")
+    for body, finding in (
+        ("    2", None),
+        ("    return 2;", "core/src/new.rs:2:5: warning: unneeded `return`"),
+        ("2", "Diff in"),
+    ):
+        checkout.write("core/src/new.rs", f"pub fn two() -> u8 {{\n{body}\n}}\n")
+        result = checkout.lint("--linter", "rust")
+        assert result.returncode == (1 if finding else 0), result.stdout
+        assert (finding or "nothing found") in result.stdout

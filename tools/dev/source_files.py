@@ -38,10 +38,20 @@ def is_cpp(name: str) -> bool:
     return name.endswith((".cpp", ".hpp"))
 
 
+def is_rust(name: str) -> bool:
+    return name.endswith(".rs")
+
+
 def is_python(name: str) -> bool:
-    if name.endswith(".py"):
-        return True
+    return name.endswith(".py") or _is_script_for(rb"python3?", name)
+
+
+def is_shell(name: str) -> bool:
+    return name.endswith(".sh") or _is_script_for(rb"(ba)?sh", name)
+
+
+def _is_script_for(interpreter: bytes, name: str) -> bool:
     if "." in os.path.basename(name):
         return False
     with open(name, "rb") as file:
-        return bool(re.match(rb"#!.*\bpython3?\b", file.readline(200)))
+        return bool(re.match(rb"#!.*\b%b\b" % interpreter, file.readline(200)))

@@ -1,1 +1,2 @@
+# shellcheck shell=sh disable=SC1083
 echo counted {{ params.n }}
