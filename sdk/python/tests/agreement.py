@@ -55,11 +55,9 @@ def plain_call(module, program):
 
 
 def order_problem(program, expected, found):
-    """An effect, and in edition 2 any direct call, keeps its place among all calls, except those of other iterations of a tutti.each."""
+    """An effect, and any direct call, keeps its place among all calls, except those of other iterations of a tutti.each."""
     # The order of a set of strings differs between processes.
-    orders_all = "edition=2" in program.source and not any(
-        text in program.source for text in (".submit", "in {'a', 'bb'")
-    )
+    orders_all = not any(text in program.source for text in (".submit", "in {'a', 'bb'"))
     counts = Counter(event for event, _ in expected)
     unique = [
         (event, loops)
@@ -87,7 +85,7 @@ def disagreement(program, outcome, expected, run, journal):
         else []
     )
     is_dynamic = "dynamic=True" in program.source
-    is_parallel = "edition=2" in program.source and "tutti.each" in program.source
+    is_parallel = "tutti.each" in program.source
     if is_dynamic and not is_parallel:
         expected = [(event, ()) for event, _ in expected]
     if isinstance(outcome, Exception) and is_dynamic and status == "FAILED":

@@ -94,7 +94,7 @@ class Writer:
         if kind == "child":
             outer, self._is_dynamic = self._is_dynamic, self._random.random() < 0.3
             self.children += [
-                f"@tutti.workflow(id='child_{self._seed}_{outer}_{name}', edition=2, dynamic={self._is_dynamic})",
+                f"@tutti.workflow(id='child_{self._seed}_{outer}_{name}', dynamic={self._is_dynamic})",
                 f"def {name}(flag: bool, items: list[int], scope: str):",
                 *body("{scope}"),
             ]
@@ -144,7 +144,7 @@ def download(node, run, directory):
 
 def compare(node, project, directory, seed, is_dynamic):
     """The second run has cache hits, and other files before some cached steps."""
-    workflow = project(source := program(seed, is_dynamic), PUSHED, edition=2, dynamic=is_dynamic)
+    workflow = project(source := program(seed, is_dynamic), PUSHED, dynamic=is_dynamic)
     module = sys.modules[workflow.__module__]
     for flag, items in ((True, [1, 2]), (False, [1, 2, 3][: seed % 4])):
         plain, fetched = directory / f"plain_{flag}", directory / f"fetched_{flag}"

@@ -77,7 +77,9 @@ def test_a_debugged_call_gets_the_variables_of_its_caller(node, tmp_path):
 def test_only_a_restart_with_the_same_version_keeps_an_approval(node, tmp_path):
     def approve(instance):
         eventually(
-            lambda: command(node, "approve", "guarded", instance, "approval").returncode == 0
+            lambda: (
+                command(node, "step", "approve", "guarded", instance, "approval").returncode == 0
+            )
         )
 
     (tmp_path / "break-load").touch()

@@ -17,7 +17,7 @@ SOURCE = (
 def large():
     Path("large").write_bytes(bytes(5 << 20))
     (Path(__file__).parent / "beside").write_text("b")
-@tutti.workflow(edition=2, dynamic=True)
+@tutti.workflow(dynamic=True)
 def child(name: str):
     write(name, Path("f").read_text())
 def main(names: list[str]):
@@ -45,7 +45,7 @@ def test_files_reach_the_steps_on_other_members(project, tmp_path):
         )
         client, workflow = (
             tutti.Client(cluster[0].url, token=cluster[0].admin_token),
-            project(SOURCE, edition=2, dynamic=False),
+            project(SOURCE, dynamic=False),
         )
         client.push(workflow)
         cluster[0].tutti("role", "grant", "run", "user:bob", "--on", f"workflow:{workflow.id}")

@@ -196,7 +196,7 @@ def compare(node, project, out, seeds):
         text, is_pure = program(seed)
         plain = f"import os, tutti\nfrom pathlib import Path\nOUT = Path({str(out)!r})\n__file__ = os.path.abspath('flow.py')\n{text}"
         world(out, 1)
-        workflow = project(text, FILES, edition=2)
+        workflow = project(text, FILES)
         node.push(workflow)
         before = undecorated.load(plain).main()
         world(out, 2)
@@ -206,7 +206,7 @@ def compare(node, project, out, seeds):
         assert run.result(PATIENCE) == expected, text
         counts[
             "traced"
-            if len(project(text, FILES, edition=2).definition()["workflow"]["steps"]) > 1
+            if len(project(text, FILES).definition()["workflow"]["steps"]) > 1
             else "dynamic"
         ] += 1
     return counts

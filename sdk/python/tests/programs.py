@@ -535,10 +535,9 @@ def program(seed, with_cleanup=False, dynamic=False, with_loop=False):
         "n": rng.randrange(4),
         "xs": [rng.randrange(4) for _ in range(rng.choice([0, 1, 2, 2, 3]))],
     }
-    options = f"dynamic={dynamic}, edition={2 if with_loop else 1 + seed % 2}"
     return Program(
         name,
-        f"@tutti.workflow({options})\ndef {name}(n: int, xs: list[int]):\n{body}\n",
+        f"@tutti.workflow(dynamic={dynamic})\ndef {name}(n: int, xs: list[int]):\n{body}\n",
         arguments,
         supported,
     )

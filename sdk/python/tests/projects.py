@@ -5,7 +5,6 @@ import re
 import sys
 
 import pytest
-from edition_harness import names_edition, python_with_edition
 
 BOTH_MODES = pytest.mark.parametrize("dynamic", [False, True], ids=["traced", "dynamic"])
 
@@ -27,12 +26,9 @@ def project_fixture(tmp_path, monkeypatch):
             r"(?m)^(?=(async )?def main)", f"@tutti.workflow(id={name!r}, **{options!r})\n", source
         )
         texts = {f"{name}.py": head + source, **dict(files)}
-        has_edition = any(map(names_edition, texts.values()))
         for file, text in texts.items():
             (root / file).parent.mkdir(parents=True, exist_ok=True)
-            (root / file).write_text(
-                text if has_edition or not file.endswith(".py") else python_with_edition(text)
-            )
+            (root / file).write_text(text)
         monkeypatch.syspath_prepend(root)
         sys.modules.pop(name, None)
         return importlib.import_module(name).main

@@ -60,7 +60,7 @@ def compare_restarts(node, project, out, seed):
     traced, dynamic = (
         restarted_calls(
             node,
-            project(STEP + textwrap.indent(body, "    "), edition=2, dynamic=mode),
+            project(STEP + textwrap.indent(body, "    "), dynamic=mode),
             out,
             broken,
         )

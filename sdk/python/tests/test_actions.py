@@ -114,7 +114,7 @@ class Flows:
         args = command.split()
         self.tutti(*args)
         if "--only" not in args:
-            self.tutti("watch", args[1].partition("/")[0], code=1 if broken or fails else 0)
+            self.tutti("run", "watch", args[1].partition("/")[0], code=1 if broken or fails else 0)
         return (self.directory / "calls").read_text().split()
 
 
@@ -179,7 +179,7 @@ def test_a_skipped_iteration_is_reported_to_its_reader(flows):
 def test_zip_pairs_no_wrong_items_after_a_skipped_iteration(flows):
     flows.calls("run zipped -d", broken="a")
     assert flows.calls("skip zipped/1/names[1]/item", fails=True) == []
-    assert "wrong items" in flows.tutti("errors", "zipped", "1", code=None)
+    assert "wrong items" in flows.tutti("run", "errors", "zipped", "1", code=None)
 
 
 @pytest.mark.parametrize("name", ["paired", "paired_in_loop"])
@@ -197,4 +197,4 @@ def test_a_list_can_change_if_no_step_reads_the_kept_loop(flows):
 def test_an_iteration_that_took_another_branch_is_not_left_out(flows):
     flows.calls("run branch_in_loop -d", broken="sum")
     assert flows.calls("restart branch_in_loop latest -p n=0", fails=True) == []
-    assert "took another branch" in flows.tutti("errors", "branch_in_loop", "1", code=None)
+    assert "took another branch" in flows.tutti("run", "errors", "branch_in_loop", "1", code=None)

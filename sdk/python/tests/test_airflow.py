@@ -52,7 +52,9 @@ def test_a_text_is_read_back_unchanged(text, tmp_path):
     (tmp_path / "texts.yaml").write_text(
         "\n".join(block({"tutti": 1, "workflow": workflow})) + "\n"
     )
-    params = json.loads(tutti("convert", tmp_path / "texts.yaml").stdout)["workflow"]["params"]
+    params = json.loads(tutti("workflow", "convert", tmp_path / "texts.yaml").stdout)["workflow"][
+        "params"
+    ]
     assert (params["text"]["value"], params["texts"]["value"]) == (text, [text])
 
 
@@ -158,7 +160,7 @@ def imported(directory, cron, zone, catchup=False, timeout=dt.timedelta(hours=1.
         tasks=[task()],
     )
     (directory / "dag.yaml").write_text(convert_dag(LoadedDag(dag, dag, []), "dag", "ana").text)
-    return json.loads(tutti("convert", directory / "dag.yaml").stdout)
+    return json.loads(tutti("workflow", "convert", directory / "dag.yaml").stdout)
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""What the annotations of results and fields convert in edition 2, and what arrives as it is."""
+"""What the annotations of results and fields convert, and what arrives as it is."""
 
 import dataclasses
 import json
@@ -104,7 +104,7 @@ def expected(source):
 def test_generated_results_in_a_plain_call(project):
     seeds = range(400)
     source = program(seeds, f"[{', '.join(f'repr(make{seed}())' for seed in seeds)}]")
-    assert dict(enumerate(project(source, edition=2)())) == dict(enumerate(expected(source)))
+    assert dict(enumerate(project(source)())) == dict(enumerate(expected(source)))
 
 
 @pytest.mark.parametrize("dynamic", [False, True])
@@ -115,7 +115,7 @@ def test_generated_constants_and_results_in_a_run(node, project, dynamic):
     calls = ", ".join(f"a{index}={value}" for index, value in enumerate(constants + mixed))
     source = "import tutti\n@tutti.step\ndef reprs(**values):\n    return {k: repr(v) for k, v in values.items()}\n"
     source += program(seeds, f"reprs({calls})")
-    run = node.start(project(source, edition=2, dynamic=dynamic))
+    run = node.start(project(source, dynamic=dynamic))
     assert run.result(PATIENCE) == expected(source)
 
 
@@ -149,7 +149,7 @@ def boxed() -> Box:
 def main():
     return [repr(bare()), repr(boxed())]
 """
-    assert project(source, edition=2)() == [result, f"Box(x={field}, count=70)"]
+    assert project(source)() == [result, f"Box(x={field}, count=70)"]
 
 
 ROUTES = """
@@ -169,7 +169,7 @@ def settings() -> list[Setting]:
 class Route:
     stops: tuple[float, ...]
     length: float
-@tutti.workflow(edition=2)
+@tutti.workflow
 def child(value: Setting) -> str:
     return show(value)
 """
@@ -197,13 +197,13 @@ def main():
 
 @pytest.mark.parametrize("dynamic", [False, True])
 def test_fields_constants_and_subworkflows(node, project, dynamic):
-    run = node.start(project(HEAD + ROUTES + FIELDS, edition=2, dynamic=dynamic))
+    run = node.start(project(HEAD + ROUTES + FIELDS, dynamic=dynamic))
     kept = expected(HEAD + ROUTES + FIELDS)[:-1]
     assert run.result(PATIENCE) == [*kept, "Route(stops=(1, 2.5), length=1.5)"]
 
 
 def test_a_traced_loop_converts_its_items_and_state(node, project):
-    workflow = project(HEAD + ROUTES + LOOPS, edition=2, dynamic=False)
+    workflow = project(HEAD + ROUTES + LOOPS, dynamic=False)
     assert "in the items of a loop, 70 arrives as 70.0" in compile_workflow(workflow).notice
     run = node.start(workflow)
     assert run.result(PATIENCE) == [
@@ -227,7 +227,7 @@ def converted_numbers(run):
 def test_the_remedy_for_a_converted_number_keeps_its_type(node, project):
     source = HEAD + ROUTES.replace("list[float]", "list[int | float]")
     source += "def main(limit: int | float = 3):\n    return [show([limit, x]) for x in speeds()]"
-    workflow = project(source, edition=2, dynamic=False)
+    workflow = project(source, dynamic=False)
     assert compile_workflow(workflow).notice == ""
     run = node.start(workflow)
     assert run.result(PATIENCE) == ["[3, 3]", "[3, 4.0]"]
@@ -236,7 +236,7 @@ def test_the_remedy_for_a_converted_number_keeps_its_type(node, project):
 
 def test_a_converted_number_does_not_fail_a_step(node, project):
     source = HEAD + ROUTES + "def main():\n    return [show(x) for x in speeds()]"
-    run = node.start(project(source, edition=2, dynamic=False, fail_on_warning=True))
+    run = node.start(project(source, dynamic=False, fail_on_warning=True))
     assert run.result(PATIENCE) == ["3.0", "4.0"]
     assert converted_numbers(run) == ["3"]
 
@@ -246,27 +246,26 @@ def test_a_converted_number_does_not_fail_a_step(node, project):
 )
 def test_a_push_names_a_converted_default(project, argument):
     source = HEAD + f"def main({argument}):\n    show(speed)"
-    notice = compile_workflow(project(source, edition=2)).notice
+    notice = compile_workflow(project(source)).notice
     assert "in the default of speed, 3 arrives as 3.0" in notice
 
 
 def test_a_loop_over_floats_needs_no_generated_step(project):
     source = HEAD + ROUTES + "def main():\n    for speed in speeds():\n        show(speed)"
-    assert '"id": "items' not in json.dumps(project(source, edition=2).definition())
+    assert '"id": "items' not in json.dumps(project(source).definition())
 
 
-@pytest.mark.parametrize(("edition", "elevation"), [(1, "70.0"), (2, "70")])
-def test_other_step_types_and_edition_1_get_the_annotated_type(node, project, edition, elevation):
+def test_other_step_types_get_the_annotated_type(node, project):
     source = HEAD + ROUTES[: ROUTES.index("@tutti.step\ndef pairs")]
     source += "def main():\n    return show([setting(), Setting(70)])"
-    run = node.start(project(source, edition=edition))
-    assert re.findall(r"[\d.]+", run.result(PATIENCE)) == [elevation] * 2
+    run = node.start(project(source))
+    assert re.findall(r"[\d.]+", run.result(PATIENCE)) == ["70"] * 2
     assert run.outputs()["setting"]["value"] == '{"elevation":70.0}'
 
 
 def test_whole_numbers_do_not_enlarge_a_long_constant(project):
     source = HEAD + "def main():\n    return show([Setting(70) for _ in range(1000)])"
-    assert len(json.dumps(project(source, edition=2).definition())) < 30_000
+    assert len(json.dumps(project(source).definition())) < 30_000
 
 
 class Token(str):

@@ -69,12 +69,12 @@ def test_an_approval_notifies_and_returns_its_inputs_and_a_late_run_is_reported(
     tutti("push", "flow.py")
     tutti("run", "release", "-d")
     assert "needs approval at step ship: Ship 1.4?" in written("APPROVAL")
-    (waiting,) = json.loads(tutti("approvals", "release"))["elements"]
+    (waiting,) = json.loads(tutti("step", "approvals", "release"))["elements"]
     assert waiting["inputs"] == [
         {"name": "region", "type": "string", "choices": ["eu", "us"]},
         {"name": "percent", "type": "integer", "default": 10},
     ]
-    tutti("approve", "release", "1", "ship", "-p", "region=us")
+    tutti("step", "approve", "release", "1", "ship", "-p", "region=us")
     assert written("deployed") == "us 11 ana"
     assert (priority_of(""), priority_of("/steps/deploy/attempts/1")) == (-3, 7)
 

@@ -46,12 +46,9 @@ def unlocked_{kind}() -> None:
     run("iniconfig", "1", 0)
 
 
-def test_edition_2_covers_the_packages_that_the_node_shares_with_the_push(
-    node, project, monkeypatch
-):
+def test_the_key_covers_the_packages_that_the_node_shares_with_the_push(node, project, monkeypatch):
     workflow = project(
         "@tutti.step(cache=True)\ndef load():\n    import iniconfig\ndef main():\n    load()",
-        edition=2,
     )
     node.start(workflow).result(PATIENCE)
     monkeypatch.setattr(

@@ -48,7 +48,7 @@ def test_loops_with_options_run_like_the_undecorated_code(node, tmp_path, dynami
 
 
 def test_iterations_overlap_and_their_results_keep_the_order_of_the_items(node, project):
-    run = node.start(project(REVERSED, edition=2, dynamic=True))
+    run = node.start(project(REVERSED, dynamic=True))
     assert run.result(PATIENCE) == ([0, 1, 2], "012", {0: [0, 2], 1: [1]}, 2, [2, 1, 0])
     assert "have changed hidden in the order" in str(run.warnings())
 
@@ -58,7 +58,6 @@ def test_a_loop_that_needs_its_thread_is_sequential_and_reports_its_own_exceptio
         project(
             "import sqlite3\ndef main():\n    db = sqlite3.connect(':memory:')\n"
             "    return [db.execute(f'select {6 // x}').fetchone() for x in tutti.each([0, 2], fill_failed=True)]",
-            edition=2,
         )
     )
     assert run.result(PATIENCE) == [None, (3,)]
@@ -82,7 +81,7 @@ def main():
     wave.tracking.connection = type("Django", (), {"validate_thread_sharing": None, "in_atomic_block": False})()
     return [trial(x) for x in tutti.each([1, 2])]
 """
-    assert (run := node.start(project(source, dynamic=True, edition=2))).result(PATIENCE) == [
+    assert (run := node.start(project(source, dynamic=True))).result(PATIENCE) == [
         (["parent"], 1),
         (["parent"], 2),
     ]
@@ -119,36 +118,22 @@ def test_both_modes_repeat_the_same_calls_in_a_restart(node, project, tmp_path, 
 def test_a_restart_repeats_only_what_has_failed_or_was_undone(
     node, project, tmp_path, body, first, second
 ):
-    workflow = project(f"{STEP}    {body}", edition=2, dynamic=True)
+    workflow = project(f"{STEP}    {body}", dynamic=True)
     assert restarted_calls(node, workflow, tmp_path / "out", "xy") == (list(first), list(second))
 
 
 def test_a_new_call_before_a_finished_teardown_repeats_its_statement(node, project, tmp_path):
     source = STEP + "    do('a')\n    try: do('b'); 1 / 0\n    finally: do('c')"
-    failure(run := node.start(project(source, edition=2, dynamic=True)))
+    failure(run := node.start(project(source, dynamic=True)))
     run.restart(
-        version=node.push(project(source.replace("1 / 0", "do('new')"), edition=2, dynamic=True))
+        version=node.push(project(source.replace("1 / 0", "do('new')"), dynamic=True))
     ).result(PATIENCE)
     assert (tmp_path / "out/journal").read_text() == "a b c b new c "
 
 
-def test_in_edition_1_a_false_failure_option_keeps_the_loop_sequential(node, project):
-    source = """
-import threading
-def main(skips: bool = False):
-    threads = [threading.get_ident() for _ in tutti.each("ab", skip_failed=skips)]
-    for _ in tutti.each("ab", skip_failed=skips):
-        threads.append(threading.get_ident())
-    for _ in tutti.each("ab", skip_failed=skips):
-        break
-    return threads == [threading.get_ident()] * 4
-"""
-    assert node.start(project(source, dynamic=True)).result(PATIENCE)
-
-
 def test_a_generator_that_stops_early_has_a_warning(node, project):
     source = "def main():\n list(zip('ab', (x for x in tutti.each('ab'))))\n return any(x for x in tutti.each('ab'))"
-    assert (run := node.start(project(source, dynamic=True, edition=2))).result(PATIENCE)
+    assert (run := node.start(project(source, dynamic=True))).result(PATIENCE)
     assert [":7: tutti.each has also run" in warning["message"] for warning in run.warnings()] == [
         True
     ]

@@ -143,7 +143,6 @@ def test_a_push_packs_only_code_and_only_a_server_in_place_runs_it(node, project
     workflow = project(
         "@tutti.step\ndef cwd():\n    return os.getcwd()\ndef main():\n    return cwd()",
         files,
-        edition=2,
     )
     [exported] = export([workflow], is_local=True, in_place=os.getcwd())
     assert ({Path(file).suffix for file in exported.bundle.files}, exported.notices) == (
@@ -245,5 +244,5 @@ def test_a_log_file_has_the_records_of_steps_or_the_run_has_a_warning(
 
 def test_with_a_copy_a_step_that_misses_a_log_file_has_a_warning(node, project):
     source = LOGGING.format(BY_NAME, "get_logger(); work()")
-    (run := node.start(project(source, edition=2))).result(PATIENCE)
+    (run := node.start(project(source))).result(PATIENCE)
     assert "the handlers of a logger" in str(run.warnings())

@@ -49,7 +49,7 @@ def test_a_cache_hit_names_what_its_key_lacks(node, project, dynamic):
 @BOTH_MODES
 def test_a_returned_file_is_not_lost(node, project, dynamic):
     """Files with these names are not passed on."""
-    run = node.start(project(RETURNED, dynamic=dynamic, edition=2))
+    run = node.start(project(RETURNED, dynamic=dynamic))
     assert run.result(PATIENCE) == "returned.pem"
     assert ["left.pem" in str(run.warnings()), "returned.pem" in str(run.warnings())] == [
         True,

@@ -192,8 +192,7 @@ async def main(url: str):
         "tutti.step(lambda lock=0: bool(held))()",
     ],
 )
-@pytest.mark.parametrize("edition", [1, 2])
-def test_a_function_with_a_client_is_not_traced(node, project, body, edition):
+def test_a_function_with_a_client_is_not_traced(node, project, body):
     workflow = project(
         f"""
 import sqlite3, threading
@@ -215,7 +214,6 @@ def main():
     held = threading.Lock()
     return {body}
 """,
-        edition=edition,
         fail_on_warning=True,
     )
     assert workflow() is True

@@ -41,14 +41,14 @@ else:
 
 @pytest.mark.parametrize("dynamic", [False, True])
 def test_a_result_and_an_argument_with_a_lambda(node, project, dynamic):
-    run = node.start(project(MODEL, edition=2, dynamic=dynamic))
+    run = node.start(project(MODEL, dynamic=dynamic))
     assert run.result(PATIENCE) == [3.0, -2]
 
 
 @pytest.fixture
 def library(project, tmp_path):
     """The library directory of a bundle that has no pickled functions."""
-    (exported,) = export([project(MODEL.replace(", apply(Model(lambda x: -x))", ""), edition=2)])
+    (exported,) = export([project(MODEL.replace(", apply(Model(lambda x: -x))", ""))])
     zipfile.ZipFile(io.BytesIO(exported.bundle.data)).extractall(tmp_path / "bundle")
     return tmp_path / "bundle" / LIBRARY_DIRECTORY
 

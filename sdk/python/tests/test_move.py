@@ -6,13 +6,11 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from edition_harness import default_edition
 from harness import BIN, PATIENCE
 from projects import BOTH_MODES
 
 from tutti._project.export import export
-from tutti._project.manifest import manifest_entry
-from tutti.errors import DefinitionError, DefinitionWarning, RunFailed
+from tutti.errors import DefinitionError, RunFailed
 
 TOKEN = "hunter2-hunter2"
 READ_TOKEN = "@tutti.step\ndef read():\n    return len(TOKEN)\ndef main():\n    return read()"
@@ -27,7 +25,7 @@ def tutti(node, *arguments, code=0):
 
 def write(name, source, **files):
     """Writes a workflow file without importing it."""
-    source = source.replace("def main", f"@tutti.workflow(id='{name}.main', edition=2)\ndef main")
+    source = source.replace("def main", f"@tutti.workflow(id='{name}.main')\ndef main")
     for file, text in {f"{name}.py": f"import os, tutti\n{source}", **files}.items():
         Path(file).parent.mkdir(exist_ok=True)
         Path(file).write_text(text)
@@ -77,9 +75,9 @@ def test_a_secret_of_the_env_file_does_not_enter_the_definition(node, argument):
 
 @pytest.mark.usefixtures("project")
 def test_a_push_that_works_without_the_env_file_does_not_read_it(node):
-    source = "MODE = os.getenv('MODE', 'default')\n@tutti.step\ndef echo(text): return text\ndef main():\n    return echo(MODE)"
+    source = "MODE = os.getenv('MODE', 'default')\n@tutti.step\ndef echo(): return MODE\ndef main():\n    return echo()"
     write("unchanged", source, **{".env": "MODE=laptop"})
-    assert "laptop" not in tutti(node, "push", "unchanged.py").stdout
+    assert "loaded again" not in tutti(node, "push", "unchanged.py").stderr
     write("unchanged", "1 / 0")
     assert "loaded again" not in tutti(node, "push", "unchanged.py", code=4).stderr
     # The check of the first workflow looks up the variables of .env. That is no read by the code.
@@ -87,7 +85,6 @@ def test_a_push_that_works_without_the_env_file_does_not_read_it(node):
     assert "loaded again" not in tutti(node, "push", "unchanged.py", code=4).stderr
 
 
-IN_PLACE = {"pyproject.toml": "[tool.tutti]\nin_place = true"}
 ENV_FILE = {".env": f"TABLE=orders_prod\nAPI_KEY={TOKEN}"}
 IMPORTED = {"tutti-env.toml": 'TABLE = {secret = "t", mask = false}\nAPI_KEY = {secret = "k"}'}
 LOAD = "@tutti.step\ndef load(table, key): return f'{table} {key is not None}'\n"
@@ -96,8 +93,8 @@ READ_AT_PUSH = f"{LOAD}def main():\n    return load({VARIABLES})"
 
 
 @pytest.mark.usefixtures("project")
-def test_a_project_in_place_does_not_move_with_the_defaults_of_its_variables(node):
-    write("defaults", READ_AT_PUSH, **IN_PLACE, **ENV_FILE)
+def test_a_project_does_not_move_with_the_defaults_of_its_variables(node):
+    write("defaults", READ_AT_PUSH, **ENV_FILE)
     rejection = "defaults.py:6: error: main reads API_KEY, TABLE at the push"
     assert rejection in tutti(node, "push", "defaults.py", code=4).stderr
     tutti(node, "secret", "import", ".env")
@@ -105,7 +102,10 @@ def test_a_project_in_place_does_not_move_with_the_defaults_of_its_variables(nod
     assert rejection in errors and "inside a step" in errors
     step = f"@tutti.step\ndef run(): return load.function({VARIABLES})\n"
     write("defaults", f"{LOAD}{step}def main():\n    return run()")
-    assert "orders_prod True" in tutti(node, "run", "defaults.py", "-o", "json").stdout
+    assert (
+        "orders_prod True"
+        in tutti(node, "run", "--no-in-place", "defaults.py", "-o", "json").stdout
+    )
 
 
 @pytest.mark.parametrize(
@@ -118,29 +118,22 @@ def test_a_project_in_place_does_not_move_with_the_defaults_of_its_variables(nod
     ids=["function", "global", "dynamic"],
 )
 def test_a_checkout_without_the_env_file_knows_the_imported_variables(project, source):
-    workflow = project(source, IMPORTED | {"tutti.yaml": "project: {name: a, in_place: true}"})
+    workflow = project(source, IMPORTED | {"tutti.yaml": "project: {name: a}"})
     with pytest.raises(DefinitionError, match="TABLE at the push") as rejection:
         export([workflow])
     assert "fall back" not in str(rejection.value)
 
 
-def test_without_the_setting_an_unset_variable_is_only_a_warning(project, tmp_path):
-    [exported] = export([project(READ_AT_PUSH, ENV_FILE | IMPORTED, edition=2)])
-    assert "warning: main reads API_KEY, TABLE at the push" in str(exported.notices)
-    assert manifest_entry(exported, tmp_path)["strict_warnings"] == []
-
-
 def test_a_copy_of_the_environment_has_a_warning(project):
     source = f"{LOAD}def main():\n    load(dict(os.environ).get('TABLE'), None)"
-    assert "which lacks API_KEY, TABLE" in notices(project(source, IN_PLACE | ENV_FILE))
+    assert "which lacks API_KEY, TABLE" in notices(project(source, ENV_FILE))
 
 
 @pytest.mark.parametrize("files", [ENV_FILE, IMPORTED], ids=["env_file", "imported"])
-def test_an_exported_secret_is_rejected_only_with_the_setting(project, monkeypatch, files):
+def test_an_exported_secret_is_rejected_unless_the_push_is_in_place(project, monkeypatch, files):
     monkeypatch.setenv("TABLE", "orders_prod")
     monkeypatch.setenv("API_KEY", TOKEN)
-    assert TOKEN in str(export([project(READ_AT_PUSH, files)])[0].compiled.definition)
-    workflow = project(READ_AT_PUSH, files | IN_PLACE)
+    workflow = project(READ_AT_PUSH, files)
     with pytest.raises(DefinitionError, match="would keep API_KEY from"):
         export([workflow])
     [exported] = export([workflow], is_local=True, in_place=os.getcwd())
@@ -150,32 +143,18 @@ def test_an_exported_secret_is_rejected_only_with_the_setting(project, monkeypat
 def test_an_exported_setting_and_a_variable_outside_the_project_are_kept(project, monkeypatch):
     monkeypatch.setenv("TABLE", "orders_prod")
     source = READ_AT_PUSH.replace("API_KEY", "OPTIONAL")
-    [exported] = export([project(source, IN_PLACE | ENV_FILE | IMPORTED)])
+    [exported] = export([project(source, ENV_FILE | IMPORTED)])
     assert "orders_prod" in str(exported.compiled.definition)
     assert "warning" not in str(exported.notices)
 
 
 def test_a_variable_that_the_function_sets_is_not_missing(project):
     body = "os.environ['TABLE'] = 'orders_prod'\n    load(os.environ['TABLE'], None)"
-    workflow = project(f"{LOAD}def main():\n    {body}", IN_PLACE | ENV_FILE | IMPORTED, edition=1)
-    with pytest.warns(DefinitionWarning, match="changes an environment variable"):
-        assert "as they are at the push: TABLE" in notices(workflow)
-
-
-@pytest.mark.parametrize(
-    ("files", "is_second"),
-    [
-        ({"tutti.yaml": "project: {name: shop, in_place: true}"}, True),
-        ({"tutti.yaml": "project: {name: shop, in_place: true, edition: 1}"}, False),
-        ({"pyproject.toml": "[tool.tutti]\nin_place = true"}, True),
-        ({"pyproject.toml": "[tool.tutti]\nin_place = false"}, False),
-    ],
-)
-def test_the_setting_selects_edition_2_on_every_server(project, files, is_second):
-    with default_edition(None):
-        [exported] = export([project(f"TOKEN = ''\n{READ_TOKEN}", files)])
-    assert exported.compiled.edition.runs_in_project == is_second
-    assert not (is_second and exported.compiled.edition_note)
+    workflow = project(
+        f"{LOAD}def main():\n    {body}",
+        ENV_FILE | IMPORTED,
+    )
+    assert "dynamic workflow: this changes an environment variable" in notices(workflow)
 
 
 def test_a_rehearsal_says_that_the_import_needs_a_server(project):
@@ -184,17 +163,8 @@ def test_a_rehearsal_says_that_the_import_needs_a_server(project):
     assert "tutti dev" not in notices(workflow)
 
 
-def test_the_flag_alone_asks_for_an_edition(project):
-    with default_edition(None):
-        workflow = project(f"TOKEN = ''\n{READ_TOKEN}")
-    [exported] = export([workflow], is_local=True, in_place=os.getcwd())
-    assert exported.compiled.edition.runs_in_project
-    assert "edition 1 on other servers" in exported.compiled.definition["tutti_edition_note"]
-
-
-@pytest.mark.parametrize("edition", [1, 2])
-def test_the_list_of_what_stays_behind_follows_the_project(project, monkeypatch, edition):
-    workflow = project(f"TOKEN = ''\n{READ_TOKEN}", edition=edition)
+def test_the_list_of_what_stays_behind_follows_the_project(project, monkeypatch):
+    workflow = project(f"TOKEN = ''\n{READ_TOKEN}")
     assert "To keep state" in notices(workflow) and ".env" not in notices(workflow)
     Path(".env").write_text("A=1\nPATH=/bin")
     assert "tutti secret import" in notices(workflow)
@@ -300,11 +270,14 @@ def test_a_file_outside_the_project_is_explained(node, monkeypatch):
     source = "@tutti.step\ndef read(): return open({!r}).read()\ndef main(): return read()"
     # This server is on the same machine, so a name that does not exist stands for the user's file.
     write("outside", source.format(os.path.abspath("../elsewhere.csv")))
-    assert "use a relative path" in tutti(node, "run", "outside.py", code=1).stdout
+    assert "use a relative path" in tutti(node, "run", "--no-in-place", "outside.py", code=1).stdout
     write("outside", source.format("../data.csv"))
-    assert "leads out of the project" in tutti(node, "run", "outside.py", code=1).stdout
+    assert (
+        "leads out of the project"
+        in tutti(node, "run", "--no-in-place", "outside.py", code=1).stdout
+    )
     Path("../pyproject.toml").touch()
-    assert "rows" in tutti(node, "run", "outside.py", "-o", "json").stdout
+    assert "rows" in tutti(node, "run", "--no-in-place", "outside.py", "-o", "json").stdout
 
 
 @pytest.mark.usefixtures("project")
@@ -318,8 +291,7 @@ def test_a_push_from_above_the_root_says_what_it_leaves_out(node):
     assert "rows" in done.stdout and "is uploaded" not in done.stderr
 
 
-def test_a_missing_package_does_not_ask_for_the_edition_that_is_set(node, project):
+def test_a_missing_package_names_the_requirements(node, project):
     source = "@tutti.step\ndef use():\n    __import__('absent')\ndef main():\n    use()"
-    with pytest.raises(RunFailed, match=r"list it in requirements\.txt") as failure:
-        node.start(project(source, edition=2)).result(PATIENCE)
-    assert "edition=2" not in str(failure.value)
+    with pytest.raises(RunFailed, match=r"list it in requirements\.txt"):
+        node.start(project(source)).result(PATIENCE)

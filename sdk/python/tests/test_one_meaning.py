@@ -29,21 +29,17 @@ def source(body):
 
 
 @pytest.mark.parametrize(
-    ("body", "edition", "edges"),
+    ("body", "edges"),
     [
-        ("a(); return b()", 1, "ab"),
-        ("c([a(), b()])", 1, "ac bc"),
-        ("c([a(), b()])", 2, "ab bc"),
-        ("c.after(a(), b())()", 1, "ac bc"),
-        ("optional.named('a')(); b()", 1, ""),
-        ("a(); b(); tutti.shell('true', trigger_rule='all_done').named('c')()", 1, "ac bc"),
-        ("for x in tutti.each([1], name='a'):\n    c(x)\nreturn b()", 1, "ab"),
+        ("c([a(), b()])", "ab bc"),
+        ("optional.named('a')(); b()", "ab"),
+        ("for x in tutti.each([1], name='a'):\n    c(x)\nreturn b()", "ab"),
     ],
 )
-def test_the_order_of_calls(project, body, edition, edges):
+def test_the_order_of_calls(project, body, edges):
     steps = [
         step
-        for entry in project(source(body), edition=edition).definition()["workflow"]["steps"]
+        for entry in project(source(body)).definition()["workflow"]["steps"]
         for step in entry.values()
     ]
     assert [
@@ -78,7 +74,7 @@ def test_the_order_of_calls(project, body, edition, edges):
 def test_a_function_that_cannot_be_traced_is_dynamic(project, body):
     assert (
         ".py:16: main runs as a dynamic workflow: "
-        in compile_workflow(project(source(body), edition=2)).notice
+        in compile_workflow(project(source(body))).notice
     )
 
 
@@ -92,14 +88,14 @@ def test_a_function_that_cannot_be_traced_is_dynamic(project, body):
 )
 def test_the_notice_says_why_a_function_is_dynamic(project, body, reason):
     steps = "@tutti.step\ndef a(value): return value\n"
-    workflow = project(f"{steps}def main():\n    {body}", edition=2)
+    workflow = project(f"{steps}def main():\n    {body}")
     assert reason in compile_workflow(workflow).notice
 
 
 @pytest.mark.parametrize(
     "value", ["time.strftime('%F')", "datetime.now()", "random.random()", "os.urandom(9)"]
 )
-def test_the_clock_and_random_numbers_make_it_dynamic_in_edition_1(project, value):
+def test_the_clock_and_random_numbers_make_it_dynamic(project, value):
     assert "runs as a dynamic workflow" in compile_workflow(project(source(f"a({value})"))).notice
 
 
@@ -146,14 +142,14 @@ def test_what_would_go_wrong_in_a_dynamic_workflow_is_still_rejected(project, bo
     ],
 )
 def test_the_push_names_unrecorded_reads_and_sequential_loops(project, body, advice):
-    notice = compile_workflow(project(source(body), edition=2, dynamic=True)).notice
+    notice = compile_workflow(project(source(body), dynamic=True)).notice
     assert advice in notice if advice else not notice
 
 
 def test_a_run_lists_the_current_files(node, project, tmp_path, capsys):
     with pytest.warns(DefinitionWarning, match="each run gets the same files"):
         project(listing := source("return a(os.listdir(OUT))")).definition()
-    node.push(workflow := project(listing, edition=2))
+    node.push(workflow := project(listing))
     assert "runs as a dynamic workflow: this lists a directory" in capsys.readouterr().err
     (tmp_path / "out/new.csv").touch()
     assert node.start(workflow.id).result(PATIENCE) == ["new.csv"]

@@ -35,22 +35,20 @@ def test_a_run_gives_the_result_of_the_undecorated_code_after_the_world_has_chan
 @pytest.mark.parametrize("expression", OUTSIDE + AMBIENT)
 def test_a_read_from_outside_makes_the_function_dynamic(project, tmp_path, expression):
     world(tmp_path / "out", 1)
-    assert DYNAMIC in compile_workflow(project(source(expression), edition=2)).notice
+    assert DYNAMIC in compile_workflow(project(source(expression))).notice
 
 
 @pytest.mark.filterwarnings("error")
-@pytest.mark.parametrize("edition", [1, 2])
 @pytest.mark.parametrize("expression", PURE)
-def test_pure_code_is_traced_without_a_notice(project, expression, edition):
-    assert compile_workflow(project(source(expression), FILES, edition=edition)).notice == ""
+def test_pure_code_is_traced_without_a_notice(project, expression):
+    assert compile_workflow(project(source(expression), FILES)).notice == ""
 
 
 @pytest.mark.parametrize(
     ("options", "last_line"),
     [
-        ({"edition": 1}, ""),
-        ({"edition": 2, "dynamic": False}, ""),
-        ({"edition": 2}, "    tutti.shell('true', trigger_rule='all_done')()"),
+        ({"dynamic": False}, ""),
+        ({}, "    tutti.shell('true', trigger_rule='all_done')()"),
     ],
 )
 def test_a_function_that_has_to_be_traced_gets_a_notice(project, options, last_line):
@@ -62,7 +60,7 @@ def test_a_function_that_has_to_be_traced_gets_a_notice(project, options, last_l
 
 def test_the_clock_is_still_rejected_in_a_function_that_has_to_be_traced(project):
     with pytest.raises(tutti.DefinitionError, match="reads the clock"):
-        project(source("time.time()"), edition=2, dynamic=False).definition()
+        project(source("time.time()"), dynamic=False).definition()
 
 
 @pytest.mark.parametrize(
@@ -71,7 +69,7 @@ def test_the_clock_is_still_rejected_in_a_function_that_has_to_be_traced(project
 )
 def test_only_a_file_in_the_bundle_counts_as_pushed(project, name, is_pushed):
     files = {name: "1", ".gitignore": "ignored"}
-    workflow = project(source(f"open({name!r}).read()"), files, edition=2)
+    workflow = project(source(f"open({name!r}).read()"), files)
     subprocess.run(
         "git init -q && git add . && git rm -q --cached --ignore-unmatch untracked",
         shell=True,
@@ -98,14 +96,14 @@ def tune(a, b=5): return a + b
     "call", ["fit(*split())", "tune(*split())", "fit(**settings())", "fit(*settings().values())"]
 )
 def test_a_function_that_the_tracer_fails_on_runs(node, project, call):
-    assert node.start(project(f"{STEPS}def main(): return {call}", edition=2)).result(PATIENCE) == 3
+    assert node.start(project(f"{STEPS}def main(): return {call}")).result(PATIENCE) == 3
 
 
 @pytest.mark.parametrize("body", ["fit(iter([1]), 1)", "fit(os.environ['ONLY_ON_NODES'], 1)"])
-def test_only_edition_2_falls_back_for_a_limit_of_tracing(project, body):
-    assert DYNAMIC in compile_workflow(project(f"{STEPS}def main(): {body}", edition=2)).notice
+def test_a_limit_of_tracing_makes_the_workflow_dynamic(project, body):
+    assert DYNAMIC in compile_workflow(project(f"{STEPS}def main(): {body}")).notice
     with pytest.raises(tutti.DefinitionError):
-        project(f"{STEPS}def main(): {body}", edition=1).definition()
+        project(f"{STEPS}def main(): {body}", dynamic=False).definition()
 
 
 @pytest.mark.parametrize(
@@ -120,7 +118,7 @@ def test_only_edition_2_falls_back_for_a_limit_of_tracing(project, body):
 def test_a_mistake_is_still_rejected_at_the_push(project, body, problem):
     with pytest.raises(tutti.DefinitionError, match=problem):
         project(
-            f"from concurrent.futures import ThreadPoolExecutor{STEPS}def main(): {body}", edition=2
+            f"from concurrent.futures import ThreadPoolExecutor{STEPS}def main(): {body}"
         ).definition()
 
 
@@ -194,13 +192,10 @@ def frozen_names(text):
         "def table(name=TABLE): return name\ndef main(): echo(table())",
     ],
 )
-@pytest.mark.parametrize("edition", [1, 2])
-def test_the_push_names_exactly_the_frozen_variables(project, monkeypatch, code, edition):
+def test_the_push_names_exactly_the_frozen_variables(project, monkeypatch, code):
     monkeypatch.setenv("STAGE", "laptop")
     monkeypatch.setenv("TOKEN", "hunter2")
-    notice = compile_workflow(
-        project(ECHO + code, {"settings.py": SETTINGS}, edition=edition)
-    ).notice
+    notice = compile_workflow(project(ECHO + code, {"settings.py": SETTINGS})).notice
     assert frozen_names(notice) == "STAGE"
     assert "laptop" not in notice
 
@@ -215,7 +210,7 @@ def test_the_push_names_exactly_the_frozen_variables(project, monkeypatch, code,
 )
 def test_a_variable_that_a_run_reads_again_is_not_named(project, code):
     assert not frozen_names(
-        compile_workflow(project(ECHO + code, {"settings.py": SETTINGS}, edition=2)).notice
+        compile_workflow(project(ECHO + code, {"settings.py": SETTINGS})).notice
     )
 
 
@@ -233,7 +228,6 @@ def test_the_command_observes_the_variables_that_an_import_reads(
     monkeypatch.setenv("STAGE", "laptop")
     workflow = project(
         f"import string\nVALUE = {value}\nOTHER = os.getenv('OTHER')\ndef main(): tutti.shell('echo ' + VALUE)()",
-        edition=2,
     )
     command = [
         sys.executable,

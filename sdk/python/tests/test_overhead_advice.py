@@ -28,7 +28,7 @@ class SlowToStore:
 def trial(n: int):
     BODY
 
-@tutti.workflow(edition=2)
+@tutti.workflow
 def search() -> None:
     for n in tutti.each(range(24)):
         trial(n)

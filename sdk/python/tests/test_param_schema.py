@@ -19,7 +19,6 @@ from tutti._values.codec import Codec
 from tutti._values.params import from_param
 from tutti.errors import (
     DefinitionError,
-    DefinitionWarning,
     EncodingError,
     InvalidParameter,
     RunFailed,
@@ -227,47 +226,6 @@ def test_a_literal_is_enforced_if_the_workflow_opts_in(node):
     ):
         node.start("typed", country="de", limit="many")
     assert node.start(typed_values.unchecked, "DE").result(PATIENCE) == "'DE'"
-
-
-def test_by_default_only_values_with_which_the_run_would_fail_are_rejected(node):
-    day = dt.date(2026, 1, 31)
-
-    def flow(
-        country: Country,
-        config: Config,
-        size: Size = Size.LARGE,
-        text: dt.date = day,
-        unused: dt.date = day,
-        ignored: dt.date = day,
-    ) -> list:
-        tutti.shell('echo "$text"')(text=text)
-        typed_values.echo.options(failure_mode="IGNORE_FAILURE")(ignored)
-        if country == "de":
-            typed_values.echo(unused)
-        return [
-            typed_values.echo(country),
-            typed_values.echo(config),
-            typed_values.echo({"size": size}),
-        ]
-
-    with pytest.warns(
-        DefinitionWarning,
-        match="outside the Literal of country, config. To reject them, set validate_parameters=True",
-    ):
-        node.push(tutti.workflow(flow, id="released"))
-    values = {
-        "country": "DE",
-        "config": {"a": 1, "b": "es"},
-        "text": "2026/01/31",
-        "unused": "",
-        "ignored": "",
-    }
-    assert node.start("released", **values).result(PATIENCE)[:2] == ["'DE'", "Config(a=1, b='es')"]
-    with pytest.raises(InvalidParameter, match="size"):
-        node.start("released", **values, size="huge")
-    assert node.get("/workflows/released/versions/latest")["workflow"]["param_schema"]["country"][
-        "anyOf"
-    ][0] == {"enum": ["de", "fr"]}
 
 
 @pytest.mark.parametrize("option", ["validate_parameters", "import_in_steps"])

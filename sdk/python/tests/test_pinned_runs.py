@@ -27,7 +27,7 @@ def test_queued_runs_call_the_child_of_their_deployment(node, tmp_path):
         write(
             tmp_path,
             {
-                "tutti.yaml": "project: {name: pinned, edition: 2}",
+                "tutti.yaml": "project: {name: pinned}",
                 "flows.py": FLOWS.replace("WORD", word),
             },
         )
@@ -36,11 +36,11 @@ def test_queued_runs_call_the_child_of_their_deployment(node, tmp_path):
     parents = ["pinned.traced", "pinned.dynamic"]
     deploy("old")
     for parent in parents:
-        cli(node, tmp_path, "pause", parent)
+        cli(node, tmp_path, "workflow", "pause", parent)
         cli(node, tmp_path, "run", parent, "-d")
     deploy("new")
     for parent in parents:
-        cli(node, tmp_path, "resume", parent)
+        cli(node, tmp_path, "workflow", "resume", parent)
         assert node.get_run(parent).result() == "old"
         cli(node, tmp_path, "restart", parent, "1", "--from-beginning", "--version", "active")
         assert node.get_run(parent).result() == "new"

@@ -1,4 +1,4 @@
-"""Clients, workers and workflows of release 0.3.0 exchange values with those of this version."""
+"""The plain and the exact form of values, and the values that runs of release 0.3.0 have stored."""
 
 import datetime as dt
 import io
@@ -27,20 +27,6 @@ from tutti._values.schema import DATETIME
 from tutti._values.store import BlobStore
 
 SUMMARY = ["2026-03-29T00:00:00+01:00", None, list(range(12)), [1.5, 2.25]]
-RELEASED_PROGRAM = """
-import json, sys, threading
-import boundaries, tutti
-from tutti.workers.serve import serve
-
-client, stop = tutti.Client(sys.argv[1]), threading.Event()
-threading.Thread(target=serve, args=[boundaries.receive], kwargs={"server": sys.argv[1], "stop": stop, "grace": 0}).start()
-try:
-    print(json.dumps([boundaries.summary(client.get_run(boundaries.reporting).result()),
-                      str(client.get_run(boundaries.pickling).result(trust=True)), client.get_run("delegating").result()]))
-finally:
-    stop.set()
-client.push(tutti.workflow(id="released")(boundaries.reporting.function))
-"""
 RELEASED_START = """
 import json, sys, routes, tutti
 print(json.dumps(tutti.Client(sys.argv[1]).start(routes.resuming, sys.argv[2]).wait()))
@@ -188,18 +174,6 @@ def test_new_code_restarts_an_instance_of_the_release(node, run_released, tmp_pa
     assert (
         run.result(PATIENCE) == [SUMMARY[0]] * 3 + ["2026-03-30T00:00:00+01:00"] + [SUMMARY[0]] * 2
     )
-
-
-def test_a_released_client_worker_and_workflow(node, run_released):
-    node.start(boundaries.reporting, START)
-    node.start(boundaries.pickling)
-    node.start(boundaries.delegating)
-    assert run_released(RELEASED_PROGRAM, node.url) == [
-        SUMMARY,
-        "1/3",
-        [str(SUMMARY), SUMMARY[0], "UTC+01:00 UTC+01:00 True"],
-    ]
-    assert node.start("released", at=START).result(PATIENCE)["at"] == START
 
 
 def test_yaml_workflows_and_signals_get_plain_times(node):

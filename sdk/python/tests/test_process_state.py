@@ -36,7 +36,6 @@ def test_only_state_that_another_call_needs_has_a_warning(node, project):
         + "def main(): return dict("
         + ", ".join(f"{name}=[{name}(2), {name}(3)]" for name in HELPERS)
         + ")",
-        edition=2,
     )
     run, expected = (
         node.start(flow),
@@ -68,7 +67,7 @@ def main():
     settings()["a"] = netrc.key = 1
     return set_up(), read(), child()
 """
-    (run := node.start(project(source, edition=2, dynamic=dynamic))).result(PATIENCE)
+    (run := node.start(project(source, dynamic=dynamic))).result(PATIENCE)
     for cause in (
         "cached result of settings",
         "netrc.key",
@@ -100,5 +99,5 @@ def set_up(): register(); return 1
 def store(): {use}; save()
 def main(): set_up(); store()
 """
-    (run := node.start(project(source, edition=2))).result(PATIENCE)
+    (run := node.start(project(source))).result(PATIENCE)
     assert [warning["step_id"] for warning in run.warnings()] == warned

@@ -343,7 +343,7 @@ def test_the_cli_runs_a_file_and_shows_the_traceback_of_a_failure(node, tmp_path
     cli(node, tmp_path, "run", "my-flow.py", "-p", "name=007", "-p", "times=2")
     assert node.get_run("hello").result() == "hi 007hi 007"
     cli(node, tmp_path, "run", "my-flow.py:hello", "-p", "times=0", code=1)
-    shown = cli(node, tmp_path, "errors", "hello", "latest", "-o", "text")
+    shown = cli(node, tmp_path, "run", "errors", "hello", "latest", "-o", "text")
     assert "ValueError: no times" in shown
     assert "my-flow.py" in shown
     assert "runner.py" not in shown

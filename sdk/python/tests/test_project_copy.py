@@ -1,4 +1,4 @@
-"""Steps of edition 2 run in their project. The reference is the same file without decorators."""
+"""Steps run in their project. The reference is the same file without decorators."""
 
 import ast
 import pathlib
@@ -58,7 +58,7 @@ def main():
 
 @BOTH_MODES
 def test_files_have_the_names_and_content_of_the_undecorated_code(node, project, dynamic):
-    workflow = project(PIPELINE, FILES, dynamic=dynamic, edition=2)
+    workflow = project(PIPELINE, FILES, dynamic=dynamic)
     result = (run := node.start(workflow)).result(PATIENCE)
     assert [warning["message"].partition(" only")[0] for warning in run.warnings()] == [
         "the run has changed data/old.csv, data/seed.csv"
@@ -74,7 +74,7 @@ def test_files_have_the_names_and_content_of_the_undecorated_code(node, project,
 
 def test_many_lost_files_leave_space_for_the_remedy(node, project):
     source = "@tutti.step\ndef track():\n    for n in range(6):\n        Path('data', str(n) * 200).open('a').close()\ndef main():\n    track()"
-    (run := node.start(project(source, FILES, edition=2))).result(PATIENCE)
+    (run := node.start(project(source, FILES))).result(PATIENCE)
     assert "use a database server" in run.warnings()[0]["message"]
 
 
@@ -87,7 +87,7 @@ def main():
     read()
 """
     with pytest.raises(tutti.RunFailed, match=r"reads the file README\.md"):
-        (run := node.start(project(source, FILES, edition=2))).result(PATIENCE)
+        (run := node.start(project(source, FILES))).result(PATIENCE)
     pathlib.Path("README.md").write_text("edited")
     command = [
         sys.executable,
@@ -115,9 +115,7 @@ ENV = {
     [
         (ENV, ".env is not in the bundle, so steps do not get TARGET, KEY from", True),
         (ENV | {".tuttiignore": "!.env"}, ".env is not", False),
-        ({"requirements.txt": "python-dotenv==1.0.0"}, "To install it, set edition=2", True),
         ({"pylock.toml": 'requires-python = ">=3.13"'}, "Nodes need Python >=3.13", True),
-        ({}, "helpers is outside the project", True),
     ],
 )
 def test_a_push_names_what_steps_lack(project, files, text, is_shown):

@@ -26,7 +26,6 @@ def main(default: Path = HERE / "b.txt", name: str = "a.txt"):
     return [first, [read([path]) for path in tutti.each([HERE / "b.txt"])]]
 """,
         FILES,
-        edition=2,
         dynamic=False,
     )
     assert "of this machine" not in str(export([workflow])[0].notices)
@@ -36,19 +35,16 @@ def main(default: Path = HERE / "b.txt", name: str = "a.txt"):
 
 
 @pytest.mark.parametrize(
-    ("argument", "edition", "warns"),
+    ("argument", "warns"),
     [
-        ("HERE / 'b.txt'", 1, True),
-        ("HERE / 'absent'", 2, True),
-        ("Holder()", 2, True),
-        ("'ROOT/b.txt'", 2, False),
+        ("HERE / 'absent'", True),
+        ("Holder()", True),
+        ("'ROOT/b.txt'", False),
     ],
 )
-def test_other_paths_are_unchanged(project, tmp_path, argument, edition, warns):
+def test_other_paths_are_unchanged(project, tmp_path, argument, warns):
     source = f"{HEAD}class Holder:\n    def __init__(self): self.path = HERE / 'b.txt'\ndef main(): read([{argument}])"
-    (exported,) = export(
-        [project(source.replace("ROOT", str(tmp_path / "project")), FILES, edition=edition)]
-    )
+    (exported,) = export([project(source.replace("ROOT", str(tmp_path / "project")), FILES)])
     assert ".tutti-project" not in str(exported.compiled.definition)
     assert ("of this machine" in str(exported.notices)) == warns
 

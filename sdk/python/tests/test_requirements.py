@@ -1,4 +1,4 @@
-"""Which Python and which packages the steps of edition 2 get."""
+"""Which Python and which packages steps get."""
 
 import contextlib
 import pathlib
@@ -48,10 +48,8 @@ def server(tmp_path_factory):
         yield stack.enter_context(tutti.Client(node.url))
 
 
-def test_only_edition_2_uses_the_environment_of_the_server(server, project):
-    assert "/active/lib/" in server.start(project(SOURCE, edition=2)).result(PATIENCE)
-    with pytest.raises(tutti.RunFailed, match="Set edition=2"):
-        server.start(project(SOURCE)).result(PATIENCE)
+def test_steps_without_a_lock_use_the_environment_of_the_server(server, project):
+    assert "/active/lib/" in server.start(project(SOURCE)).result(PATIENCE)
 
 
 def test_requirements_are_installed(node, project):
@@ -62,7 +60,6 @@ def test_requirements_are_installed(node, project):
         {
             "requirements.txt": f"--no-index\r\npywin32\r\ntutti-workflows==0.1  # not on an index\r\n./{wheel}\r\n"
         },
-        edition=2,
     )
     assert "site-packages" in node.start(workflow).result(PATIENCE)
     assert (
@@ -79,7 +76,7 @@ def test_a_missing_python_is_reported_with_the_remedy(server, project):
     with pytest.raises(
         tutti.RunFailed, match=r"needs Python ==3\.99\.\*, but the node has Python 3"
     ):
-        server.start(project(SOURCE, files, edition=2)).result(PATIENCE)
+        server.start(project(SOURCE, files)).result(PATIENCE)
 
 
 @pytest.mark.parametrize(

@@ -34,7 +34,7 @@ def test_a_step_that_needs_a_new_interpreter_skips_the_default_and_rejects_the_o
 
 
 def run_with_sdk(node, directory, name, files):
-    flow = b"import os, tutti.edition\ndef show():\n    print(tutti.edition.NAME, os.getppid())\n"
+    flow = b"import os, tutti.variant\ndef show():\n    print(tutti.variant.NAME, os.getppid())\n"
     bundle = build_bundle(
         str(directory), [], {"flow.py": flow, name: b"", **files}, whole_project=False
     )
@@ -61,8 +61,8 @@ def test_only_bundles_with_the_same_sdk_share_a_parent(node, tmp_path):
         run_with_sdk(
             node,
             tmp_path,
-            f"edition{index}",
-            {".tutti/lib/tutti/edition.py": f"NAME = '{name}'".encode()},
+            f"variant{index}",
+            {".tutti/lib/tutti/variant.py": f"NAME = '{name}'".encode()},
         )
         for index, name in enumerate("aba")
     ]

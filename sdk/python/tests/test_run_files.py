@@ -76,9 +76,7 @@ def main():
     return found
 """
     )
-    assert (run := node.start(project(source, edition=2, dynamic=dynamic))).result(
-        PATIENCE
-    ) == "xy  - - - -"
+    assert (run := node.start(project(source, dynamic=dynamic))).result(PATIENCE) == "xy  - - - -"
     for text in (
         "run has changed history, sales.db only",
         "each changed other,",
@@ -116,7 +114,7 @@ def flaky(name: str):
     if name == "!" and is_first(name):
         raise tutti.Fatal("restart")
     write.function(str(OUT / "finished"), name, "a")
-@tutti.workflow(id="child_{dynamic}", edition=2)
+@tutti.workflow(id="child_{dynamic}")
 def child(names: list[str]):
     for name in names:
         flaky(name)
@@ -129,7 +127,7 @@ def main():
     return read("f")
 """
     )
-    run = node.start(project(source, edition=2, dynamic=dynamic))
+    run = node.start(project(source, dynamic=dynamic))
     assert run.wait(PATIENCE) == "FAILED"
     assert download(node, run, tmp_path / "saved") == ["f"]
     run = run.restart()
@@ -159,11 +157,11 @@ def main():
         note("cleanup")
 """
     )
-    run = node.start(project(source, edition=2, dynamic=False))
+    run = node.start(project(source, dynamic=False))
     assert run.wait(PATIENCE) == "FAILED"
     assert (tmp_path / "out/hook").read_text() == "x!"
     subprocess.run(
-        [BIN / "tutti", "skip", run.workflow_id, "1", "fail", "-s", node.url], check=True
+        [BIN / "tutti", "step", "skip", run.workflow_id, "1", "fail", "-s", node.url], check=True
     )
     assert node.get_run(run.workflow_id, 1).wait(PATIENCE) == "FAILED"
     assert (tmp_path / "out/cleanup").read_text() == "x!"
@@ -185,7 +183,7 @@ def main(text: str):
     return read("out")
 """
     )
-    workflow = project(source, edition=2, dynamic=dynamic, fail_on_warning=True)
+    workflow = project(source, dynamic=dynamic, fail_on_warning=True)
     assert [node.start(workflow, text=text).result(PATIENCE) for text in "aba"] == [
         "aa",
         "bb",
@@ -220,15 +218,13 @@ def main():
 """
     )
     assert (
-        node.start(project(source, edition=2, dynamic=dynamic, fail_on_warning=True))
-        .result(PATIENCE)
-        .split()
+        node.start(project(source, dynamic=dynamic, fail_on_warning=True)).result(PATIENCE).split()
         == ["new"] * 6
     )
 
 
 def test_the_commands_have_the_files(node, project, tmp_path):
-    workflow = project(STEPS + "def main():\n    write('f')\n    return read('f')", edition=2)
+    workflow = project(STEPS + "def main():\n    write('f')\n    return read('f')")
     file, name = sys.modules[workflow.__module__].__file__, workflow.id
 
     def tutti(*arguments):
@@ -264,7 +260,6 @@ def main():
     workflow = project(
         source,
         {"tutti.yaml": "project: {name: p}", "sub/near": "near", "top.txt": "top"},
-        edition=2,
         dynamic=dynamic,
     )
     os.chdir("sub")
@@ -285,7 +280,6 @@ def test_a_deployment_ignores_the_current_directory_and_unrelated_files(project)
     workflow = project(
         STEPS + "import glob\ndef main():\n    read()",
         {"sub/near": "", ".gitignore": "notes"},
-        edition=2,
     )
 
     def digest():
@@ -335,7 +329,6 @@ def main():
     workflow = project(
         source,
         {".gitignore": "*.csv\nout/", "data/a.csv": "", "b.csv": "", "out/old": ""},
-        edition=2,
     )
     assert (run := node.start(workflow)).result(PATIENCE) == 1
     assert "files_ignored: a search for files misses data/a.csv, because" in warnings_of(run)
@@ -358,7 +351,7 @@ def cat(names):
 @tutti.step
 def note():
     write.function(str(OUT / "hook"), read.function("f"))
-@tutti.workflow(id="reader_{dynamic}", edition=2, dynamic=False)
+@tutti.workflow(id="reader_{dynamic}", dynamic=False)
 def child():
     for _ in tutti.each([1]):
         cat("f d/*")()
@@ -376,9 +369,7 @@ def main(names: list[str]):
     return read.options(params={{"input_files": {{"in": "make/out"}}}})("in")
 """
     )
-    run = node.start(
-        project(source, edition=2, dynamic=dynamic, fail_on_warning=True), names=["a", "b"]
-    )
+    run = node.start(project(source, dynamic=dynamic, fail_on_warning=True), names=["a", "b"])
     assert run.result(PATIENCE) == "made\n"
     assert (tmp_path / "out/seen").read_text().splitlines() == ["1", "1", "a", "bab", "made a"]
     assert all(
@@ -390,7 +381,7 @@ def test_a_hook_and_the_list_have_the_files_of_a_failed_loop(node, project, tmp_
     source = (
         STEPS
         + """
-@tutti.workflow(edition=2, on_failure=tutti.shell(f"cat a b > {OUT}/new; mv {OUT}/new {OUT}/seen"))
+@tutti.workflow(on_failure=tutti.shell(f"cat a b > {OUT}/new; mv {OUT}/new {OUT}/seen"))
 def failing():
     for name in tutti.each(["a", "b"]):
         write(name, name)
@@ -399,7 +390,7 @@ def main():
     failing()
 """
     )
-    assert (run := node.start(project(source, edition=2))).wait(PATIENCE) == "FAILED"
+    assert (run := node.start(project(source))).wait(PATIENCE) == "FAILED"
     assert download(node, run, tmp_path / "saved") == ["a", "b"]
     eventually((tmp_path / "out/seen").exists)
     assert (tmp_path / "out/seen").read_text() == "ab"
@@ -418,7 +409,7 @@ def main():
     tutti.shell(f"cat g in >> {OUT}/computed", cache=True)(input_files={"in": "write/f"})
 """
     )
-    workflow = project(source, edition=2, dynamic=dynamic)
+    workflow = project(source, dynamic=dynamic)
     for text in "aba":
         (tmp_path / "out/text").write_text(text)
         node.start(workflow).result(PATIENCE)
@@ -428,12 +419,12 @@ def main():
 def test_a_step_gets_no_files_of_an_unrelated_run(node, project):
     (
         other := node.start(
-            project(STEPS + "def main():\n    write.options(output_files=['f'])('f')", edition=2)
+            project(STEPS + "def main():\n    write.options(output_files=['f'])('f')")
         )
     ).result(PATIENCE)
     reader = tutti.shell("cat f", retries=0)
 
-    @tutti.workflow(edition=1)
+    @tutti.workflow
     def unrelated(state: str, source: str):
         reader(tutti_files=state, input_files={"f": source})
 
@@ -449,7 +440,7 @@ def test_a_step_gets_no_files_of_an_unrelated_run(node, project):
 
 def test_an_unknown_call_and_a_missing_repository_have_warnings(node, project):
     source = "def main():\n    tutti.shell('true')(input_files={'f': 'nobody/f'})\n    raise OSError('fatal: not a git repository')"
-    (run := node.start(project(source, edition=2, dynamic=True))).wait(PATIENCE)
+    (run := node.start(project(source, dynamic=True))).wait(PATIENCE)
     assert "shell does not get nobody/f from input_files" in warnings_of(run)
     assert "has no .git" in warnings_of(run)
 
@@ -479,7 +470,7 @@ def main():
 """
     )
     files = {"mark": "old", "native": "old", "replaced": "x"}  # The last one keeps its content.
-    workflow = project(source, files, edition=2, dynamic=dynamic)
+    workflow = project(source, files, dynamic=dynamic)
     (tmp_path / "project/out/empty").mkdir(parents=True)
     assert (run := node.start(workflow)).result(PATIENCE) == (["empty"], "old", False)
     assert "run has changed mark, native, new[1], out/listed only" in warnings_of(run)
@@ -497,19 +488,12 @@ COMMITTED = dict.fromkeys(("model.pkl", "same.txt", "report.md"), "old")
 
 @BOTH_MODES
 def test_an_overwritten_pushed_file_has_a_warning(node, project, dynamic):
-    (run := node.start(project(OVERWRITE, COMMITTED, edition=2, dynamic=dynamic))).result(PATIENCE)
+    (run := node.start(project(OVERWRITE, COMMITTED, dynamic=dynamic))).result(PATIENCE)
     assert "files_overwritten: the run has changed model.pkl only" in warnings_of(run)
 
 
-@pytest.mark.parametrize("is_inherited", [False, True])
-def test_an_overwritten_pushed_file_does_not_count_for_fail_on_warning(node, project, is_inherited):
-    source, options = OVERWRITE, {"edition": 2}
-    if is_inherited:  # A caller of edition 1 does not take the files of its subworkflow.
-        source = source.replace("def main", "@tutti.workflow(edition=2)\ndef train")
-        source, options = f"{source}def main():\n    train()", {"edition": 1}
-    (run := node.start(project(source, COMMITTED, fail_on_warning=True, **options))).result(
-        PATIENCE
-    )
+def test_an_overwritten_pushed_file_does_not_count_for_fail_on_warning(node, project):
+    (run := node.start(project(OVERWRITE, COMMITTED, fail_on_warning=True))).result(PATIENCE)
     assert "files_overwritten: the run has changed model.pkl only" in warnings_of(run)
 
 
@@ -525,7 +509,7 @@ def test_a_missing_file_is_explained(node, project, name, cause):
         "readers/b.csv": "",
         "readers/__init__.py": f"import tutti\n@tutti.step\ndef load(unused='data'):\n    open({name!r})",
     }
-    workflow = project("from readers import load\ndef main():\n    load()", files, edition=2)
+    workflow = project("from readers import load\ndef main():\n    load()", files)
     assert "Left out by .gitignore: data, notes." in " ".join(export([workflow])[0].notices)
     with pytest.raises(RunFailed, match=cause):
         node.start(workflow).result(PATIENCE)
@@ -543,9 +527,7 @@ def main():
 """
     )
     assert (
-        node.start(workflow := project(source, edition=2)).result(PATIENCE)
-        == [None, ["-"], "x"]
-        == workflow()
+        node.start(workflow := project(source)).result(PATIENCE) == [None, ["-"], "x"] == workflow()
     )
 
 
@@ -560,7 +542,7 @@ def main():
     read("db.wal")
 """
     )
-    (run := node.start(project(source, edition=2, dynamic=True))).result(PATIENCE)
+    (run := node.start(project(source, dynamic=True))).result(PATIENCE)
     assert "changed db while the workflow function has it open" in warnings_of(run)
     assert "run has changed db, db.wal only" in warnings_of(run)
 
@@ -568,7 +550,6 @@ def main():
 def test_top_level_code_that_resets_a_file_is_an_error_on_request(node, project):
     workflow = project(
         STEPS + "open('f', 'w').close()\ndef main():\n    write('f')\n    read('f')",
-        edition=2,
         fail_on_warning=True,
     )
     assert (run := node.start(workflow)).wait(PATIENCE) == "FAILED"
@@ -585,9 +566,7 @@ def test_top_level_code_that_resets_a_file_is_an_error_on_request(node, project)
     ],
 )
 def test_a_function_that_reads_the_files_of_its_steps_is_dynamic(project, body, is_dynamic):
-    workflow = project(
-        f"{STEPS}def main():\n    {body}", {"f": "stale", "q.sql": "select 1"}, edition=2
-    )
+    workflow = project(f"{STEPS}def main():\n    {body}", {"f": "stale", "q.sql": "select 1"})
     assert ("an earlier step can change" in compile_workflow(workflow).notice) == is_dynamic
 
 
@@ -619,7 +598,7 @@ def main():
     return load()
 """
     files = dict.fromkeys(["raw/a", "db/a.db", "local.ini", "out/old", "empty/inner/.gitkeep"], "")
-    run = node.start(project(source, files | {".gitignore": "*.ini\n*/"}, edition=2))
+    run = node.start(project(source, files | {".gitignore": "*.ini\n*/"}))
     assert run.result(PATIENCE) == [False, False, True]
     assert "misses db/, local.ini, raw/, because" in warnings_of(run)
 
@@ -633,7 +612,7 @@ def follow():
 @tutti.step
 def start():
     return follow.submit()
-@tutti.workflow(edition=2, dynamic=True)
+@tutti.workflow(dynamic=True)
 def late_child():
     return start().result()
 """
@@ -647,6 +626,6 @@ def main():
     return late_child()
 """
     )
-    run = node.start(project(source, {"late.py": child}, edition=2, dynamic=True))
+    run = node.start(project(source, {"late.py": child}, dynamic=True))
     assert run.result(PATIENCE) == "x"
     assert "files_rewritten: the absolute paths in manifest" in warnings_of(run)

@@ -39,16 +39,16 @@ def totals() -> list[float]:
 def describe(month: str, total: float) -> float:
     return 1 / total
 
-@tutti.workflow(edition=2)
+@tutti.workflow
 def traced(n: int = 1) -> float:
     return invert(n) + 1
 
-@tutti.workflow(edition=2)
+@tutti.workflow
 def rain(year: int = 2015) -> list[float]:
     rows = tutti.each(months(year), totals(), rows=True, name="each")
     return [describe(month, total) for month, total in rows]
 
-@tutti.workflow(edition=2, dynamic=True)
+@tutti.workflow(dynamic=True)
 def search(tolerant: bool = False) -> float:
     best = 0.0
     for n in (2, 0, 1):
@@ -359,7 +359,7 @@ def trial(n: int, directory: str) -> int:
 def rank(scores: list[int]) -> list[int]:
     return sorted(scores)
 
-@tutti.workflow(edition=2, dynamic=True)
+@tutti.workflow(dynamic=True)
 def trials(directory: str) -> list[int]:
     futures = [trial.submit(n, directory) for n in (1, 2, 3)]
     return rank([future.result() for future in futures if future.exception() is None])

@@ -47,7 +47,7 @@ def main() -> int:
 
 @BOTH_MODES
 def test_wrong_return_annotations(node, project, dynamic):
-    flow = project(WRONG, {"pyproject.toml": "tool.tutti.edition = 2"}, dynamic=dynamic)
+    flow = project(WRONG, dynamic=dynamic)
     expected = undecorated.load(
         pathlib.Path(sys.modules[flow.__module__].__file__).read_text()
     ).main()
@@ -89,7 +89,6 @@ def named_child(owner: str, params): return echo(owner, params)
 def main(owner: str, größe: int = 1, loop_index: int = 7): return [named_child(owner, [größe, loop_index]) for _ in tutti.each([1])]
 """,
         dynamic=dynamic,
-        edition=2,
     )
     assert node.start(flow, owner="bo", größe=2).result(PATIENCE) == [["bo", [2, 7]]]
 

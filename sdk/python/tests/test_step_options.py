@@ -38,7 +38,7 @@ def test_only_the_listed_exceptions_are_retried(node, project, tmp_path, dynamic
 
 @BOTH_MODES
 def test_a_changed_file_is_a_cache_miss(node, project, tmp_path, dynamic):
-    node.push(workflow := project(CACHED, dynamic=dynamic, edition=2))
+    node.push(workflow := project(CACHED, dynamic=dynamic))
     results = []
     for name in ("a.csv", None, "b.txt", "a.csv"):
         if name:
@@ -93,7 +93,7 @@ def main(a: int = 1, b: int = 2) -> list[str]:
     retried = load.options(retries=1, retry_on=OSError)
     return [load(a, a), load(b, b), load(["x", b], a), retried(rows=b), load.options(cache_ignore=[])(rows=b)]
 """
-    assert node.start(project(source, dynamic=dynamic, edition=2)).result(PATIENCE) == [
+    assert node.start(project(source, dynamic=dynamic)).result(PATIENCE) == [
         "1 1",
         "2 2",
         "1 1",

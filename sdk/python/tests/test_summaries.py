@@ -145,7 +145,14 @@ def test_the_api_and_the_cli_show_values_and_their_sources(node):
     assert "tutti_summary" not in json.dumps(node.get(f"{steps}/tables/attempts/1"))
 
     def lines(step):
-        command = [BIN / "tutti", "values", f"summarized/{run.instance_id}/{step}", "-o", "text"]
+        command = [
+            BIN / "tutti",
+            "step",
+            "values",
+            f"summarized/{run.instance_id}/{step}",
+            "-o",
+            "text",
+        ]
         done = subprocess.run(
             command,
             env=os.environ | {"TUTTI_SERVER": node.url},

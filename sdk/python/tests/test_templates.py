@@ -58,11 +58,11 @@ def test_a_template_takes_results_and_returns_outputs(node, workflow):
     assert node.start(workflow).result(PATIENCE) == "42 in $US"
 
 
-@tutti.workflow(edition=2)
+@tutti.workflow
 def missing_template() -> None:
     tutti.job("Shell", template="missing")(script="true")
 
 
-def test_edition_2_rejects_a_mismatch_with_maestros_form(node):
+def test_a_missing_template_is_rejected(node):
     with pytest.raises(tutti.TuttiError, match="does not exist"):
         node.push(missing_template)

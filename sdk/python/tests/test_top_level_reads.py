@@ -21,7 +21,7 @@ def load(path): return json.loads(Path(path).read_text())
 @tutti.step
 def echo(value): return value
 """
-WORKFLOW = "@tutti.workflow(id='kept', edition=2)\ndef main(): return echo({value})\n"
+WORKFLOW = "@tutti.workflow(id='kept')\ndef main(): return echo({value})\n"
 
 
 @pytest.fixture

@@ -167,7 +167,7 @@ def test_options_give_a_valid_definition(tmp_path):
     definition = flow.definition()
     (tmp_path / "flow.json").write_text(json.dumps(definition))
     done = subprocess.run(
-        [BIN / "tutti", "convert", tmp_path / "flow.json"],
+        [BIN / "tutti", "workflow", "convert", tmp_path / "flow.json"],
         capture_output=True,
         text=True,
         check=False,
@@ -193,7 +193,7 @@ def test_a_mail_hook_has_the_script_by_which_the_engine_recognizes_it(tmp_path):
         "workflow: {id: a, on_failure: {mail: data@example.com}, jobs: [{job: {id: a, type: noop}}]}"
     )
     from_yaml = json.loads(
-        subprocess.check_output([BIN / "tutti", "convert", tmp_path / "flow.yaml"])
+        subprocess.check_output([BIN / "tutti", "workflow", "convert", tmp_path / "flow.yaml"])
     )
     assert steps_of(flow)["mail"]["params"] == from_yaml["workflow"]["steps"][1]["step"]["params"]
 

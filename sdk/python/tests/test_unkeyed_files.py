@@ -76,7 +76,7 @@ def main(): return unlisted(f"{OUT}/a"), ignored(f"{OUT}/a"), with_secret()
 def test_exactly_the_steps_with_an_old_result_have_a_warning(node, project, tmp_path, dynamic):
     (tmp_path / "out/rates.csv").write_text("rate\n1\n")
     (tmp_path / "target.txt").write_text("old")
-    workflow = project(STEPS, {"own.txt": "own"}, dynamic=dynamic, edition=2)
+    workflow = project(STEPS, {"own.txt": "own"}, dynamic=dynamic)
     node.start(workflow).result(PATIENCE)
     for name in ("rates.csv", "more.csv"):
         (tmp_path / "out" / name).write_text("rate\n2\n")
@@ -93,12 +93,12 @@ def test_exactly_the_steps_with_an_old_result_have_a_warning(node, project, tmp_
 def test_the_warning_does_not_fail_a_workflow_with_fail_on_warning(node, project, tmp_path):
     (tmp_path / "out/a").write_text("a")
     source = '@tutti.step(cache="1h")\ndef read(): return open(f"{OUT}/a").read()\ndef main(): return read()'
-    run = node.start(project(source, edition=2, fail_on_warning=True))
+    run = node.start(project(source, fail_on_warning=True))
     assert (run.result(PATIENCE), run.warnings()[0]["reason"]) == ("a", "file_not_in_key")
 
 
 def test_a_file_that_is_left_out_on_purpose_gets_no_warning(node, project, tmp_path):
     (tmp_path / "out/a").write_text("a")
     node.request("PUT", "/secrets?name=key", {"value": "hunter2"})
-    run = node.start(project(INTENDED, edition=2))
+    run = node.start(project(INTENDED))
     assert (run.result(PATIENCE), run.warnings()) == (("a", "a", 7), [])

@@ -65,8 +65,8 @@ def test_each_client_shows_warnings(node, capsys):
         == ["example.com"] * 2
     )
     assert line in capsys.readouterr().err
-    for command in ("get", "why", "watch"):
-        assert line in output(BIN / "tutti", command, "fetch", "-o", "text")
+    for command in (["get"], ["why"], ["run", "watch"]):
+        assert line in output(BIN / "tutti", *command, "fetch", "-o", "text")
     for program in ([BIN / "tutti"], [sys.executable, "-m", "tutti"]):
         summary = json.loads(
             output(*program, "run", "fetch", "-p", "url=https://example.com", "-o", "json")
@@ -208,7 +208,7 @@ def evaluate(model):
 def main():
     evaluate(train())
 """
-    (run := node.start(project(source, edition=2))).result(PATIENCE)
+    (run := node.start(project(source))).result(PATIENCE)
     assert [
         warning["step_id"] for warning in run.warnings() if "MLflow run open" in warning["message"]
     ] == ["train"]

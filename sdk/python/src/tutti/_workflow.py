@@ -92,7 +92,6 @@ def workflow(
 
     Args:
         id: Default: the function's name.
-        edition: 2 selects the recommended defaults. Default: `edition` in `[tool.tutti]` of pyproject.toml, else in tutti.yaml, else 1.
         dynamic: True runs the function on a node with real values, and False requires tracing. Default: the push chooses.
         uses: With `dynamic`, what its calls need and the push cannot find in the code: "secret:NAME", "connection:NAME" or "step_type:NAME".
         name: A name to display.
@@ -116,9 +115,8 @@ def workflow(
         renamed_from: The earlier ID of the workflow, or several. The workflow keeps its runs and state, and all its IDs work.
         fail_on_warning: True fails each step that adds a warning to the run, also in subworkflows.
         result_from: With `leaves`, only the steps without downstream steps decide whether a run succeeds.
-        import_in_steps: Whether steps in other modules run the top-level code of this one. Default: all; in edition 1, those known to need it.
-        validate_parameters: Whether the server rejects all arguments that do not match their annotations. Default: True with `dynamic`.
-            Otherwise it rejects only values with which the run would fail, and none for being outside a `Literal`. False also disables uploads.
+        import_in_steps: Whether steps in other modules run the top-level code of this one. Default: True.
+        validate_parameters: Whether the server rejects arguments that do not match their annotations. Default: True. False also disables uploads.
         due: The time by which a run should have finished.
         on_late: Like `on_failure`, as soon as a run is expected to miss `due`.
         priority: The default priority of the steps, from -100 to 100. Default: 0.
@@ -130,6 +128,7 @@ def workflow(
         step_defaults: Options of `tutti.step` for all steps, except hooks, `cache`, `limits`, `trigger_rule`, `depends_on_past` and `wait_timeout`.
         shell: The shell of all shell steps, such as "bash -eo pipefail".
         properties, extra: Further fields of `properties` and of `workflow` in the JSON definition.
+        edition: Has no effect. The only valid value is 2.
 
     Raises:
         DefinitionError: An option is unknown. An invalid value is reported at the push.

@@ -1,4 +1,4 @@
-"""Values that leave a run for a client or a worker. Release 0.3.0 can also import this module."""
+"""Values that leave a run for a client or a worker."""
 
 import datetime as dt
 import decimal

@@ -134,11 +134,11 @@ def cases():
     }
 
 
-@tutti.workflow(edition=2, dynamic=False)
+@tutti.workflow(dynamic=False)
 def observed_traced():
     return cases()
 
 
-@tutti.workflow(edition=2, dynamic=True)
+@tutti.workflow(dynamic=True)
 def observed_dynamic():
     return cases()

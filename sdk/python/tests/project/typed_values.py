@@ -53,7 +53,7 @@ def echo(value: Any) -> str:
     return repr(value)
 
 
-@tutti.workflow(validate_parameters=True)
+@tutti.workflow
 def typed(
     country: Country,
     limit: int = None,  # noqa: RUF013

@@ -33,8 +33,7 @@ class Job(Configurable, Generic[R_co]):
 
     It has the methods `named`, `after` and `options` of a `Step`. Functions such as `tutti.shell` create it with these arguments:
     `params` may hold results of other steps. `outputs` is a record class whose fields are the step's outputs. `fields` are added to the
-    step's JSON. With `bundle`, the project's files are shipped with the step. With `ordered`, later calls wait for the step even though
-    it returns something. `notify` are the hooks of an approval."""
+    step's JSON. With `bundle`, the project's files are shipped with the step. `notify` are the hooks of an approval. `ordered` has no effect."""
 
     def __init__(
         self,
@@ -55,7 +54,6 @@ class Job(Configurable, Generic[R_co]):
         self.outputs: Any = outputs
         self.fields = dict(fields or {})
         self.bundle = bundle
-        self.ordered = ordered
         self.notify = list(notify)
         tracer = active_tracer.get()
         self._created_at = tracer.note_created_job() if tracer else ""

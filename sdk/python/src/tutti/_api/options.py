@@ -120,7 +120,7 @@ class StepOptions(TypedDict, total=False):
 
 class WorkflowOptions(TypedDict, total=False):
     id: str
-    edition: Literal[1, 2]
+    edition: Literal[2]
     dynamic: bool
     uses: Sequence[str]
     name: str

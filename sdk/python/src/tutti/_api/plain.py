@@ -31,18 +31,16 @@ from tutti._api.futures import checking_futures, with_results
 from tutti._api.location import calling_frames, format_location, is_package_file
 from tutti._api.workflow import DeclaredWorkflow
 from tutti._values.codec import Codec
-from tutti._values.conversion import as_annotated
 from tutti._values.hints import hinted_outputs
-from tutti._values.params import from_outputs, to_outputs
-from tutti._values.project_copy import ProjectCopy
+from tutti._values.params import from_outputs
 from tutti._values.signature import result_schema
 from tutti._values.store import BlobStore
 from tutti.errors import DefinitionError, DefinitionWarning, EncodingError
 
 _MOVE_THE_CALL = 'Remove the call, or put it under `if __name__ == "__main__":`'
 _store = BlobStore()
-# The function and the settings of the workflow whose plain call is in progress.
-_workflow: ContextVar[tuple[Callable[..., Any], Mapping[str, Any]] | None] = ContextVar(
+# The settings of the workflow whose plain call is in progress.
+_workflow_settings: ContextVar[Mapping[str, Any] | None] = ContextVar(
     "tutti_plain_workflow", default=None
 )
 _caller_is_workflow = ContextVar("tutti_caller_is_workflow", default=False)
@@ -200,39 +198,23 @@ def call_workflow(workflow: DeclaredWorkflow, args: tuple[Any, ...], kwargs: dic
 
     @contextlib.contextmanager
     def with_settings() -> Iterator[None]:
-        token = _workflow.set((function, settings))
+        token = _workflow_settings.set(settings)
         try:
             with _without_options(
                 workflow, {} if _import_in_progress() else workflow._call_options()
             ):
                 yield
         finally:
-            _workflow.reset(token)
+            _workflow_settings.reset(token)
 
     async def finish() -> Any:
         with with_settings(), _inside(is_workflow=True, is_dynamic=True):
-            return _as_result(function, await result)
+            return await result
 
     is_dynamic = settings.get("dynamic", inspect.iscoroutinefunction(function))
     with with_settings():
         result = _call(function, args, kwargs, is_workflow=True, is_dynamic=is_dynamic)
-        return (
-            finish()
-            if is_dynamic and isinstance(result, Coroutine)
-            else _as_result(function, result)
-        )
-
-
-def _as_result(function: Callable[..., Any], result: Any) -> Any:
-    try:
-        return (
-            result
-            if _has_default(function, "hints_results")
-            else as_annotated(result, result_schema(function))
-        )
-    except EncodingError:
-        # A plain call works with an annotation that only a type checker can evaluate.
-        return result
+        return finish() if is_dynamic and isinstance(result, Coroutine) else result
 
 
 def _call_until_done(
@@ -254,20 +236,6 @@ def _call_until_done(
         )
 
 
-def _has_default(function: Callable[..., Any], name: str) -> bool:
-    """Whether the setting `name` of the function's edition is on (see `tutti._project.editions`).
-
-    A running step does not read the project's settings. Only edition 2 gives it a copy of the
-    project, so that tells the edition.
-    """
-    if current().uuid:
-        return ProjectCopy.current is not None
-    from tutti._project.editions import edition_for_call
-
-    owner, settings = _workflow.get() or (function, {})
-    return bool(getattr(edition_for_call(owner, settings.get("edition")), name))
-
-
 def call_directly(
     function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]
 ) -> Any:
@@ -277,18 +245,12 @@ def call_directly(
     token = direct_checkpoints.set({})
     try:
         result = _call_until_done(function, args, kwargs)
-        schema = result_schema(function, is_hint := _has_default(function, "hints_results"))
+        schema = result_schema(function, is_hint=True)
         codec = Codec(
-            _store,
-            trust=True,
-            keeps_types=is_hint,
-            allows_any_fields=is_hint,
-            names_paths=lambda: _has_default(function, "runs_in_project"),
+            _store, trust=True, keeps_types=True, allows_any_fields=True, names_paths=True
         )
         try:
-            outputs = (hinted_outputs if is_hint else to_outputs)(
-                result, schema, codec, inline=False
-            )
+            outputs = hinted_outputs(result, schema, codec, inline=False)
         except EncodingError as error:
             if in_local_call.get() or returns_client(function) or not _copies(args, kwargs):
                 return result
@@ -301,7 +263,7 @@ def call_directly(
 
 
 def call_step(step: Any, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
-    defaults = caller[1].get("step_defaults") if (caller := _workflow.get()) else None
+    defaults = (_workflow_settings.get() or {}).get("step_defaults")
     with _without_options(step, {**(defaults or {}), **step._options}):
         return call_directly(step.function, args, kwargs)
 

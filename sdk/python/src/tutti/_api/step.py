@@ -134,9 +134,8 @@ def step(**options: Unpack[StepOptions]) -> StepDecorator: ...
 def step(function: Callable[..., Any] | None = None, /, **options: Unpack[StepOptions]) -> Any:
     """Makes a plain or `async` function, or a method, a step. Write `@tutti.step`, or `@tutti.step(retries=3)` with options.
 
-    The step gets copies of its arguments, and its result is encoded according to the return annotation. Calls run in source order. In
-    edition 1, traced calls whose results are read can overlap. A call with an argument that cannot be pickled, such as a client, runs in
-    the workflow's own process, and gets the objects themselves.
+    The step gets copies of its arguments, and its result is encoded according to the return annotation. Calls run in source order. A
+    call with an argument that cannot be pickled, such as a client, runs in the workflow's own process, and gets the objects themselves.
 
     Call an `async` step without `await`, except in the coroutine of a dynamic workflow.
 
@@ -159,7 +158,7 @@ def step(function: Callable[..., Any] | None = None, /, **options: Unpack[StepOp
         description: Default: the first paragraph of the docstring.
         secrets: Environment variables and their secrets, such as `{"URL": "db/url", "CA": {"secret": "db/ca", "as": "file"}}`.
         env: Environment variables and their values.
-        working_dir: The directory in which the step starts. Default: a new directory, which in edition 2 has a copy of the project.
+        working_dir: The directory in which the step starts. Default: a new directory with a copy of the project.
         output_files: Relative paths or patterns of the files to keep with the run.
         cpus: CPUs to reserve, such as 4 or 0.5. Thread pools get this size.
         memory_mb: Memory to reserve.
@@ -176,7 +175,7 @@ def step(function: Callable[..., Any] | None = None, /, **options: Unpack[StepOp
         cache_version: Any string. Changing it makes a cached step run again.
         cache_ignore: The arguments, and signals as `signal:NAME`, that do not change the result and are left out of the cache key. Default: none.
         cache_files: Files on the node whose changes make a cached step run again: absolute paths or patterns, and names of arguments that
-            hold paths. Default in edition 2: the `Path` arguments.
+            hold paths. Default: the `Path` arguments.
         trigger_rule: The outcomes of the upstream steps with which the step runs, such as `all_done`. A plain call ignores it.
             It is not allowed inside or directly after an `if`. After `one_failed`, `all_failed` or `all_skipped`, the next step needs a rule too.
         depends_on_past: Requires that the previous run has completed the step. Default: False.

@@ -129,14 +129,11 @@ def placement_of(options: Mapping[str, Any]) -> dict[str, Any]:
 def file_inputs(
     step: Any,
     bound: inspect.BoundArguments,
-    by_default: bool,
     names_file: Callable[[Any], bool],
-    warn: Callable[[str], None],
 ) -> dict[str, Any]:
     """Calls the added step if this call needs it, and returns the further input, or else {}.
 
-    `by_default` says that Path arguments count even without `cache_files`. `names_file` tells
-    whether a value has a Path that travels without its content.
+    `names_file` tells whether a value has a Path that travels without its content.
     """
     options = step._options
     if not options.get("cache"):
@@ -158,13 +155,16 @@ def file_inputs(
     )
     values = list(_listed_values(options.get("cache_files", named), arguments))
     # A step with a trigger rule gets no added step, because the rule would count that one too.
-    has_directory = project_directory.push or project_directory.of_step()
-    if not (has_directory or (values and (is_listed or by_default))) or "trigger_rule" in options:
+    if "trigger_rule" in options:
         if named:
-            warn(
-                f"the cached result of {step._name} stays valid when the files at its argument {named[0]} change. Set cache_files={named!r}, "
-                "or cache_files=[] if that is intended"
+            raise OptionError(
+                f"with trigger_rule, the cache key of {step._name} cannot cover the files at its argument {named[0]}. "
+                "Remove one of the two options, or set cache_files=[] if the result does not depend on those files",
+                user_location(),
             )
+        return {}
+    has_directory = project_directory.push or project_directory.of_step()
+    if not has_directory and not values:
         return {}
     added: Step[..., str] = Step(describe_files, cast(StepOptions, placement_of(options))).named(
         f"{step._name}_files"

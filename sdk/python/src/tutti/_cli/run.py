@@ -73,10 +73,10 @@ def _start(client: Client, options: Namespace) -> Run[Any]:
                 f"{source} is in a project, so it runs as a trial, which deploys nothing and sends no signals"
             )
         is_trial = True
-        if project.edition != 1:  # The file may read the variable while it is loaded.
-            os.environ["TUTTI_ENV"] = connection.run(
-                client._api.call("PUT", api_path("environments", f"{project.name}@~"), {})
-            )["name"]
+        # The file may read the variable while it is loaded.
+        os.environ["TUTTI_ENV"] = connection.run(
+            client._api.call("PUT", api_path("environments", f"{project.name}@~"), {})
+        )["name"]
     exported = export_source(source, needs_one=True, settings=connection.settings)
     workflow = exported[-1].compiled.workflow
     assert isinstance(workflow, Workflow)

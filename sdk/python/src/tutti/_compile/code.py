@@ -38,7 +38,6 @@ class CachedCall:
 class CodeReferences:
     """The parts of a definition that depend on its bundle, which can be built only when all of them are known."""
 
-    runs_in_project: bool = False
     # The parameters of steps that need the bundle.
     bundled_params: list[dict[str, Any]] = field(default_factory=list)
     # The entries of each `python` parameter.
@@ -48,8 +47,6 @@ class CodeReferences:
     names: set[str] = field(default_factory=set)  # Functions and classes, as `module:name`.
     # The long lists of loops, by their paths in the bundle.
     files: dict[str, bytes] = field(default_factory=dict)
-    # The modules whose top-level code a step omits by default.
-    omitted: set[str] = field(default_factory=set)
     kinds: set[str] = field(default_factory=set)  # The kinds of values that steps exchange.
     # The field `cache` of each Python step that has one.
     cached: list[tuple[dict[str, Any], CachedCall]] = field(default_factory=list)

@@ -39,17 +39,17 @@ from tutti._compile.hooks import hook_nodes
 from tutti._compile.literal_references import warn_of_literal_references
 from tutti._compile.lower import lower
 from tutti._compile.names import assign_names
-from tutti._compile.param_schema import accept_working_values
 from tutti._compile.reads import GATE_PARAM, OrderConflict, Reads
+from tutti._compile.server_defaults import with_canonical_signal_names
 from tutti._compile.steps import Json, StepWriter
 from tutti._compile.workflow_options import signal_sources, workflow_json
 from tutti._files.wiring import Wiring
-from tutti._project.editions import Edition, edition_of, project_root, source_file
 from tutti._project.layout import list_files
+from tutti._project.settings import check_settings, project_root, source_file
 from tutti._project.variables import with_project_secrets
 from tutti._trace.cleanups import check_cleanups
-from tutti._trace.expr import Argument, Collection
-from tutti._trace.frames import FinalError, function_location, warn_at
+from tutti._trace.expr import Argument
+from tutti._trace.frames import FinalError, function_location
 from tutti._trace.graph import Node
 from tutti._trace.merge import merge_paths
 from tutti._trace.paths import trace_paths
@@ -74,14 +74,10 @@ class Compiled:
     definition: Json
     code: CodeReferences
     subworkflows: list[DeclaredWorkflow]
-    edition: Edition
     # Text for the user: why the workflow has fallen back to dynamic, advice for a dynamic function,
     # the arguments whose parameters have other names, and what the definition keeps from the push.
     notice: str = ""
     warnings: tuple[str, ...] = ()  # Only in an export for the CLI.
-    # The calls that other calls wait for only because nothing reads their results, with locations.
-    serialized_calls: tuple[str, ...] = ()
-    edition_note: str = ""  # For the first push of a file without an edition.
 
     def version_pointers(self) -> Iterator[tuple[str, str]]:
         """For each subworkflow step, the JSON pointer of its version, and the ID of its workflow."""
@@ -158,12 +154,11 @@ def _write_steps(
     defaults: StepOptions,
     code: CodeReferences,
     entry: EntryModule,
-    edition: Edition,
 ) -> list[Json]:
     """Returns the JSON of the top-level steps, with the bodies of loops nested in them."""
-    files = Wiring(nodes, code.runs_in_project)
+    files = Wiring(nodes)
     reads = Reads(assign_names(nodes := files.nodes, arguments))
-    writer = StepWriter(reads, defaults, code, files, entry, edition)
+    writer = StepWriter(reads, defaults, code, files, entry)
     written = {node: writer.write(node) for node in nodes}
     gates = {node: writer.write_gate(node) for node in nodes if node.condition is not None}
     writer.finish_plans()
@@ -203,7 +198,6 @@ class _Untraceable(Exception):
 def _trace_graph(
     workflow: DeclaredWorkflow,
     arguments: dict[str, Argument],
-    edition: Edition,
     outside: Outside,
     separates_branches: bool = False,
 ) -> tuple[list[Node], list[Json], CodeReferences]:
@@ -211,9 +205,7 @@ def _trace_graph(
     separate steps.
     """
     try:
-        nodes = merge_paths(
-            trace_paths(workflow.function, arguments, edition, outside, separates_branches)
-        )
+        nodes = merge_paths(trace_paths(workflow.function, arguments, outside, separates_branches))
         check_cleanups(nodes, workflow.settings.get("step_defaults", {}).get("failure_mode", ""))
     except DefinitionError as error:
         raise error if isinstance(error, OptionError) else _Untraceable(error) from None
@@ -223,69 +215,27 @@ def _trace_graph(
             function_location(workflow.function),
         )
     try:
-        return _write_graph(workflow, arguments, edition, nodes)
+        return _write_graph(workflow, arguments, nodes)
     except OrderConflict as error:
         if separates_branches:
             raise _Untraceable(error) from None
-    return _trace_graph(workflow, arguments, edition, outside, separates_branches=True)
+    return _trace_graph(workflow, arguments, outside, separates_branches=True)
 
 
 def _write_graph(
-    workflow: DeclaredWorkflow, arguments: dict[str, Argument], edition: Edition, nodes: list[Node]
+    workflow: DeclaredWorkflow, arguments: dict[str, Argument], nodes: list[Node]
 ) -> tuple[list[Node], list[Json], CodeReferences]:
     hooks = list(hook_nodes(workflow.settings, arguments, function_location(workflow.function)))
     hooks += [
         hook for node in nodes for hook in hook_nodes(node.options, arguments, node.location, node)
     ]
-    nodes = lower(nodes + hooks, list(arguments), edition.hints_results)
+    nodes = lower(nodes + hooks, list(arguments))
     entry, path = EntryModule.of(workflow), user_file_of(workflow.function.__module__)
-    code = CodeReferences(
-        edition.runs_in_project, workflow_module=entry.name or (path and module_of_file(path)[1])
-    )
+    code = CodeReferences(workflow_module=entry.name or (path and module_of_file(path)[1]))
     steps = _write_steps(
-        nodes, list(arguments), workflow.settings.get("step_defaults", {}), code, entry, edition
+        nodes, list(arguments), workflow.settings.get("step_defaults", {}), code, entry
     )
     return nodes, steps, code
-
-
-def _decoded_arguments(nodes: list[Node], defaults: StepOptions) -> set[str]:
-    """Returns the workflow's arguments that a Python step gets unchanged in every run, and without
-    which the run fails.
-    """
-
-    def is_required(node: Node) -> bool:
-        options = {**defaults, **node.options}
-        return not (
-            node.parent
-            or node.condition is not None
-            or node.has_rule
-            or "runs_on" in options.get("extra", ())
-            or options.get("failure_mode", "").upper() == "IGNORE_FAILURE"
-        )
-
-    values = [
-        expr
-        for node in nodes
-        if node.kind in ("python", "split") and is_required(node)
-        for expr in node.args.values()
-    ]
-    # The list grows during the loop, so arguments inside nested lists and dicts count too.
-    for value in values:
-        values += value.parts if isinstance(value, Collection) else ()
-    return {param_name(value.name) for value in values if isinstance(value, Argument)}
-
-
-def _relax_schemas(schemas: Json, nodes: list[Node], defaults: StepOptions, location: str) -> None:
-    """Widens the inferred parameter schemas of a workflow that does not set `validate_parameters`.
-
-    Release 0.3.0 stored no schemas, and the values that worked there must still start a run.
-    """
-    if names := accept_working_values(schemas, _decoded_arguments(nodes, defaults)):
-        warn_at(
-            f"the server accepts values outside the Literal of {', '.join(names)}. To reject them, set validate_parameters=True on the "
-            "workflow, or else validate_parameters=False",
-            location,
-        )
 
 
 def _project_files(workflow: DeclaredWorkflow) -> list[str]:
@@ -299,25 +249,22 @@ def compile_workflow(
     """Returns the definition. Without the option `dynamic`, a function that cannot be traced
     becomes a dynamic workflow.
 
-    So does one that reads anything but its `pushed_files`, in edition 2. If it has to be traced, as
-    with `may_freeze`, the notice names those reads.
+    So does one that reads anything but its `pushed_files`. If it has to be traced, as with
+    `may_freeze`, the notice names those reads.
     """
-    edition = edition_of(workflow.function, workflow.settings)
+    check_settings(workflow.function, workflow.settings)
     outside = Outside(
         functools.partial(pushed_files or _project_files, workflow),
-        may_freeze or "dynamic" in workflow.settings or not edition.reads_outside_in_run,
+        may_freeze or "dynamic" in workflow.settings,
     )
     try:
-        return _compile(workflow, edition, outside)
+        return _compile(workflow, outside)
     except _Untraceable as untraceable:
         error, advice = untraceable.args[0], _USE_DYNAMIC
     if "dynamic" not in workflow.settings and not isinstance(error, FinalError):
         (dynamic := copy.copy(workflow)).settings = workflow.settings | {"dynamic": True}
         try:
-            # No release has run such a function, so it keeps the meaning of a traced one in every edition.
-            compiled = _compile(
-                dynamic, edition._replace(parallel_each=True, restarts_like_traced=True), outside
-            )
+            compiled = _compile(dynamic, outside)
             return replace(
                 compiled,
                 notice=f"{fallback_notice(workflow.function, error)}\n{compiled.notice}".rstrip(),
@@ -331,7 +278,7 @@ def compile_workflow(
     raise DefinitionError(f"{error.message}. {advice}", error.location) from error.__cause__
 
 
-def _compile(workflow: DeclaredWorkflow, edition: Edition, outside: Outside) -> Compiled:
+def _compile(workflow: DeclaredWorkflow, outside: Outside) -> Compiled:
     function = workflow.function
     location = function_location(function)
     for name in ("dynamic", "import_in_steps", "validate_parameters"):
@@ -376,22 +323,18 @@ def _compile(workflow: DeclaredWorkflow, edition: Edition, outside: Outside) -> 
         name: Argument(name, schema, sources.get(name, "")) for name, schema in schemas.items()
     }
     if is_dynamic:
-        nodes, steps, code = _write_graph(
-            workflow, arguments, edition, [driver_node(workflow, arguments, edition)]
-        )
+        nodes, steps, code = _write_graph(workflow, arguments, [driver_node(workflow, arguments)])
         subworkflows = complete_driver(steps[0]["step"], workflow, code)
     else:
-        nodes, steps, code = _trace_graph(workflow, arguments, edition, outside)
+        nodes, steps, code = _trace_graph(workflow, arguments, outside)
         warn_of_literal_references(nodes, arguments)
         subworkflows = [node.target for node in nodes if node.kind == "workflow"]
-        if "validate_parameters" not in workflow.settings:
-            _relax_schemas(fields.get("param_schema", {}), nodes, defaults, location)
     definition = {
         "properties": properties,
         "workflow": {
             "tutti": 1,
             "id": workflow.id,
-            **edition.with_signal_names(fields),
+            **with_canonical_signal_names(fields),
             "steps": steps,
         },
     }
@@ -400,18 +343,8 @@ def _compile(workflow: DeclaredWorkflow, edition: Edition, outside: Outside) -> 
         for name in schemas
         if name != param_name(name)
     ]
-    advice = driver_notices(function, edition) if is_dynamic else ()
+    advice = driver_notices(function) if is_dynamic else ()
     frozen = frozen_notices(function, None if is_dynamic else outside, definition)
     converted = conversion_notices(function, schemas, nodes)
     notice = "\n".join(dict.fromkeys([*advice, *renamed, *frozen, *converted]))
-    return Compiled(
-        workflow,
-        definition,
-        code,
-        subworkflows,
-        edition,
-        notice,
-        serialized_calls=tuple(
-            f"{node.name} at {node.location}" for node in nodes if node.is_serialized
-        ),
-    )
+    return Compiled(workflow, definition, code, subworkflows, notice)

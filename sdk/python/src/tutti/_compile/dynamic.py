@@ -31,7 +31,6 @@ from tutti._compile.loop_rewrite import with_parallel_loops
 from tutti._compile.step_options import setting_param
 from tutti._compile.unrecorded_reads import unrecorded_reads
 from tutti._compile.workflow_options import DEFAULT_CONCURRENCY, one_or_many, signal_sources
-from tutti._project.editions import Edition
 from tutti._project.late_workflows import late_workflows
 from tutti._runtime.retries import exception_names
 from tutti._trace.accesses import definition_of
@@ -80,9 +79,7 @@ _DRIVER_OPTIONS = {
 }
 
 
-def driver_node(
-    workflow: DeclaredWorkflow, arguments: Mapping[str, Expr], edition: Edition
-) -> Node:
+def driver_node(workflow: DeclaredWorkflow, arguments: Mapping[str, Expr]) -> Node:
     """Returns the only step of the workflow. Its ID is `result`, where clients read the result.
 
     `node.driver` has the settings that `tutti._dynamic.driver` reads in the run.
@@ -105,11 +102,11 @@ def driver_node(
         "result",
         None,
         function_location(function),
-        result_schema(function, edition.hints_results),
+        result_schema(function, is_hint=True),
         workflow,
         options,
         is_result=True,
-        is_hint=edition.hints_results,
+        is_hint=True,
         function=freeze(function),
         whole_blobs=True,
     )
@@ -134,7 +131,6 @@ def driver_node(
         "has_unrecorded_reads": any(
             any(unrecorded_reads(found)) for found in own_functions([function], into_steps=False)
         ),
-        "defaults": edition._asdict(),
     }
     return node
 
@@ -149,15 +145,13 @@ def reachable(function: Any) -> list[Any]:
     ]
 
 
-def driver_notices(function: Any, edition: Edition) -> Iterator[str]:
+def driver_notices(function: Any) -> Iterator[str]:
     """Yields advice about reads that a replay would not repeat, and about loops that stay
     sequential.
     """
     for found in own_functions([function], into_steps=False):
         yield from unrecorded_reads(found)
-        for line, (obstacle, has_failure_options) in with_parallel_loops(
-            found, edition.parallel_each
-        )[1].items():
+        for line, (obstacle, has_failure_options) in with_parallel_loops(found)[1].items():
             location = format_location(found.__code__.co_filename, line)
             if has_failure_options:
                 raise DefinitionError(
@@ -239,7 +233,7 @@ def complete_driver(
     """Adds what the calls need from the push, and returns the subworkflows."""
     found = [
         *(named := reachable(workflow.function)),
-        *late_workflows(named if code.runs_in_project else ()),
+        *late_workflows(named),
     ]
     settings = step["params"]["python"]["value"]
     settings["dynamic"] = {"type": "BOOLEAN", "value": True}

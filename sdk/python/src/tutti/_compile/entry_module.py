@@ -2,13 +2,9 @@
 
 A plain call runs after the top-level code of that module, which can configure other modules, as in
 `settings.BUCKET = "prod"`. A step that imports only its own module would silently use the default.
-But top-level code can also have effects that must not repeat, and steps of release 0.3.0 did not
-run it.
-
-The option `import_in_steps` decides, and its default depends on the edition. In edition 1, a traced
-step imports the module only if the step is cached, or if `tutti._trace.accesses` shows that it
-reads something that the import changes. `missed_state` warns about the state that no import can
-reproduce.
+So each step imports the workflow's module too, unless the option `import_in_steps` is False, as for
+top-level code with effects that must not repeat. `missed_state` warns about the state that no
+import can reproduce.
 """
 
 from __future__ import annotations
@@ -23,7 +19,6 @@ from typing import Any
 
 from tutti._api.workflow import DeclaredWorkflow
 from tutti._cache.statements import Statement, split_module
-from tutti._project.editions import edition_of
 from tutti._project.imports import imported_names
 from tutti._project.layout import find_root
 from tutti._trace.accesses import Access, accesses_of, reads_of_changes
@@ -87,13 +82,12 @@ class EntryModule:
     """The module that creates the workflow, and the decision whether a step imports it.
 
     `module` is its name in this process, and `name` is its name in a step. Both are empty if steps
-    cannot import it. `always` is True or False if that is decided for all steps, and None to decide
-    for each step.
+    cannot import it. `is_imported` is False if the workflow has turned the import off.
     """
 
-    def __init__(self, module: str, always: bool | None) -> None:
+    def __init__(self, module: str, is_imported: bool) -> None:
         self.module = module
-        self.always = always
+        self.is_imported = is_imported
         self.name = module_of_file(user_file_of(module))[1] if module == "__main__" else module
         self.plan = functools.lru_cache(self._plan)
         self._effects = functools.cache(_import_effects)
@@ -104,10 +98,7 @@ class EntryModule:
     @classmethod
     def of(cls, workflow: DeclaredWorkflow) -> EntryModule:
         own, creator = workflow.function.__module__, workflow._created_in
-        default = edition_of(workflow.function, workflow.settings).imports_in_steps or None
-        always = workflow.settings.get("dynamic") or workflow.settings.get(
-            "import_in_steps", default
-        )
+        is_imported = workflow.settings.get("import_in_steps", True)
         # Unlike a test runner, the caller of a factory imports the factory, and is in its project.
         if (
             creator != own
@@ -115,21 +106,19 @@ class EntryModule:
             and own in _import_effects(creator)
             and find_root(user_file_of(creator)) == find_root(user_file_of(own))
         ):
-            return cls(creator, always)
-        return cls(own if can_import_again(own) else "", always)
+            return cls(creator, is_imported)
+        return cls(own if can_import_again(own) else "", is_imported)
 
-    def _plan(self, function: Any, own_module: str, is_cached: bool = False) -> dict[str, Any]:
+    def _plan(self, function: Any, own_module: str) -> dict[str, Any]:
         """Returns the entries for a step's plan that make it import the module, or {} if it does
         not.
 
         The step imports `own_module` in any case. "configured" names a global that the step reads
         and that the import changes.
         """
-        if not (missed := self.missed_modules(self.module, own_module)):
+        if not self.is_imported or not (missed := self.missed_modules(self.module, own_module)):
             return {}
         reads = self.changed_reads(function, missed) if function else []
-        if not (bool(reads or is_cached) if self.always is None else self.always):
-            return {}
         return {
             "imports": [self.name],
             **({"configured": min(read.name for read, _ in reads)} if reads else {}),

@@ -22,7 +22,7 @@ class TableOf(Compound):
 class State(Compound):
     """The state of a while loop, from its table and its plain form. A table that is not empty is the first line of the parameter.
 
-    It cannot be a parameter of its own: a loop that release 0.3.0 has finished would lack it."""
+    Stored runs have this form, and a restart reads the loops that they have finished."""
 
     type = STR
 
@@ -42,7 +42,7 @@ def is_untrusted(expr: Expr) -> bool:
 
 
 def require_whole_blobs(nodes: list[Node]) -> None:
-    """Marks the steps whose results the engine copies to a worker, a subworkflow or a client. Those may have release 0.3.0."""
+    """Marks the steps whose results the engine copies to a worker, a subworkflow or a client. Only this package reads shared blobs."""
 
     def mark(expr: Expr) -> None:
         if isinstance(expr, (Select, State)):

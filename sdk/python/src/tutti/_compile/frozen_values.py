@@ -4,8 +4,7 @@ The trace has observed what the function reads, and the loader what top-level co
 finds the top-level reads that reach the definition.
 
 A run in place has the variables of .env, and the steps on a server have them as secrets, but a push
-has neither. A definition that depends on one of them is therefore rejected in a project with the
-setting `in_place`. Other projects may rely on the default, and get a warning.
+has neither. A definition that depends on one of them is therefore rejected.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ from tutti._api.configurable import Configurable
 from tutti._api.step import Step
 from tutti._compile.dynamic import reachable
 from tutti._compile.origins import Search
-from tutti._project.editions import selects_in_place, source_file
+from tutti._project.settings import source_file
 from tutti._project.variables import VARIABLES_FILE, project_variables
 from tutti._runtime.in_place import is_in_place
 from tutti._trace.accesses import definition_of
@@ -107,24 +106,18 @@ def _check_project_variables(
     """
     source = source_file(function)
     variables = project_variables(os.path.dirname(source) if source else os.getcwd())
-    unset = (
-        variables.keys() - os.environ.keys() - (outside.assigned_variables if outside else set())
-    )
-    is_strict = bool(variables) and selects_in_place(function)
-    secrets = {name for name in variables.keys() - unset if is_strict and variables[name]}
+    unset = variables.keys() - os.environ.keys()
+    secrets = {name for name in variables.keys() - unset if variables[name]}
     _reject_frozen_secrets(function, outside, secrets | supplied.secrets, frozen, definition)
     cause = "a push reads neither .env nor the imported secrets"
     remedy = "Read each variable inside a step, or export one that is no secret before you push"
     if missing := sorted(frozen & unset):
-        location = _read_location(function, outside, missing)
-        message = (
+        raise FrozenVariableError(
             f"{function.__name__} reads {', '.join(missing)} at the push, but {cause}, so no run would get "
-            f"the value. {remedy}"
+            f"the value. {remedy}",
+            _read_location(function, outside, missing),
         )
-        if is_strict:
-            raise FrozenVariableError(message, location)
-        yield f"{location}: warning: {message}"
-    elif ALL in frozen and unset:  # Which variables the code takes from its copy is unknown.
+    if ALL in frozen and unset:  # Which variables the code takes from its copy is unknown.
         yield (
             f"{_read_location(function, outside, [ALL])}: warning: {function.__name__} uses a copy of os.environ "
             f"from the push, which lacks {', '.join(sorted(unset))}, because {cause}. {remedy}"

@@ -150,13 +150,12 @@ def _fills(body: list[ast.stmt], analysis: LoopAnalysis, iteration: str) -> Iter
 class _Rewriter(ast.NodeTransformer):
     """Rewrites the loops in a syntax tree, an outer one before those in its body.
 
-    `aliases` are the spellings of `tutti.each`. Without `rewrites_all`, only loops with failure
-    options change.
+    `aliases` are the spellings of `tutti.each`.
     """
 
-    def __init__(self, aliases: set[str], rewrites_all: bool) -> None:
+    def __init__(self, aliases: set[str]) -> None:
         self.obstacles: dict[int, tuple[str, bool]] = {}
-        self._aliases, self._rewrites_all = aliases, rewrites_all
+        self._aliases = aliases
         self._function: ast.AST | None = None
         self._numbers = itertools.count()
 
@@ -170,17 +169,11 @@ class _Rewriter(ast.NodeTransformer):
     visit_AsyncFunctionDef = visit_FunctionDef
 
     def _each_call(self, items: ast.expr) -> ast.Call | None:
-        """Returns the call of `tutti.each` in what a loop goes over, if the loop should be
-        rewritten.
-        """
+        """Returns the call of `tutti.each` in what a loop goes over, if any."""
         if not isinstance(items, ast.Call) or not self._function:
             return None
         if (name := ast.unparse(items.func)) in self._aliases:
-            return (
-                items
-                if self._rewrites_all or _has_failure_options(items, if_unknown=True)
-                else None
-            )
+            return items
         return (
             next(filter(None, map(self._each_call, items.args)), None)
             if name in _WRAPPERS
@@ -201,7 +194,7 @@ class _Rewriter(ast.NodeTransformer):
             f"_tutti_{next(self._numbers)}",
         )
         if obstacle := analysis.obstacle():
-            self.obstacles[call.lineno] = obstacle, _has_failure_options(call, if_unknown=False)
+            self.obstacles[call.lineno] = obstacle, _has_failure_options(call)
             return self.generic_visit(node)
         # The memo of deepcopy replaces the call of `tutti.each` in the copy.
         sequential = self.generic_visit(
@@ -298,20 +291,16 @@ class _Rewriter(ast.NodeTransformer):
     visit_SetComp = visit_DictComp = visit_GeneratorExp = visit_ListComp
 
 
-def _has_failure_options(call: ast.Call, if_unknown: bool) -> bool:
-    """Whether one of FAILURE_OPTIONS is set. An option that is not a constant counts as
-    `if_unknown`.
-    """
+def _has_failure_options(call: ast.Call) -> bool:
+    """Whether one of FAILURE_OPTIONS is set to a constant."""
     return any(
-        word.value.value if isinstance(word.value, ast.Constant) else if_unknown
+        isinstance(word.value, ast.Constant) and word.value.value
         for word in call.keywords
         if word.arg in FAILURE_OPTIONS
     )
 
 
-def with_parallel_loops(
-    function: FunctionType, rewrites_all: bool
-) -> tuple[CodeType, dict[int, tuple[str, bool]]]:
+def with_parallel_loops(function: FunctionType) -> tuple[CodeType, dict[int, tuple[str, bool]]]:
     """Returns the function's code with its loops rewritten, and the loops that stay sequential.
 
     The latter maps the line of each loop to the reason, and to whether it has failure options.
@@ -328,7 +317,7 @@ def with_parallel_loops(
         statement := source_of(code.co_filename).statement_at(code.co_firstlineno)
     ):
         return code, {}
-    rewriter = _Rewriter(aliases, rewrites_all)
+    rewriter = _Rewriter(aliases)
     tree = ast.fix_missing_locations(rewriter.visit(ast.Module([copy.deepcopy(statement)], [])))
     flags = code.co_flags & __future__.annotations.compiler_flag | ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
     # Compile the whole top-level statement, so that a nested function keeps its free variables, and

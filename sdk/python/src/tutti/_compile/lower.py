@@ -19,8 +19,7 @@ outside the run is not trusted to contain pickles, and must not become trusted b
 
 A `Gather` is the list of the results of a loop's iterations. A type is *native* if the engine has
 it too, and a value of any other type travels as JSON text. A *hint* is a return annotation that the
-real result may violate. Generated steps that earlier releases did not have are marked
-`is_named_last`, so that they do not change the IDs of the others.
+real result may violate. A generated step with `is_named_last` does not change the IDs of the others.
 """
 
 from __future__ import annotations
@@ -107,8 +106,7 @@ def _job_literal(value: Any, schema: Schema) -> Literal:
 
 
 class _Lowering:
-    def __init__(self, nodes: list[Node], arguments: list[str], keeps_types: bool) -> None:
-        self._keeps_types = keeps_types
+    def __init__(self, nodes: list[Node], arguments: list[str]) -> None:
         self._pending = nodes
         self._workflow_arguments = arguments
         self._nodes: list[Node] = []
@@ -398,7 +396,7 @@ class _Lowering:
             return _param_literal(param["value"], expr.value, schema), table_literal(table)
         if is_constant(expr):
             raw, table = literal_forms(
-                value := constant_value(expr), schema, keeps_trust, self._keeps_types
+                value := constant_value(expr), schema, keeps_trust, keeps_types=True
             )
             return _param_literal(raw, value, schema), table_literal(table)
         if not self._is_passed_on(expr, schema, keeps_trust):
@@ -486,7 +484,7 @@ class _Lowering:
         array = list_of(item if item.is_scalar else STR)
         needs_table = self._reads_exact_items(loop, index)
         if is_constant(expr):
-            codec = Codec(allows_any_fields=self._keeps_types)
+            codec = Codec(allows_any_fields=True)
             values, table = split(constant_value(expr), item, codec, needs_table)
             if len(table) <= LOOP_TABLE_CHARS_MAX:
                 loop.item_conversion = loop.item_conversion or codec.conversion
@@ -503,6 +501,5 @@ class _Lowering:
         return inserted
 
 
-def lower(nodes: list[Node], arguments: list[str], keeps_types: bool) -> list[Node]:
-    """With `keeps_types`, the numbers and strings in a constant record keep their types."""
-    return _Lowering(nodes, arguments, keeps_types).run()
+def lower(nodes: list[Node], arguments: list[str]) -> list[Node]:
+    return _Lowering(nodes, arguments).run()

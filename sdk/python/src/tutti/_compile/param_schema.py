@@ -20,7 +20,7 @@ import inspect
 import json
 import types
 import typing
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from tutti._values.annotations import type_hints
@@ -65,10 +65,6 @@ _ATOMS: dict[str, list[Rules]] = {
         {"type": "string", "pattern": rf"^\d{{4}}-?({_MONTH}-?{_DAY}|W)"},
     ],
 }
-
-
-class _LiteralChoices(list[Any]):
-    """Choices that only the server can enforce. A step decodes any value of their type."""
 
 
 def _any_of(*alternatives: Rules) -> Rules:
@@ -136,7 +132,7 @@ def _choice_rules(choices: list[Any], kind: str, members: list[Any]) -> Rules:
     ):
         converted.append(None)
     return _any_of(
-        {"enum": choices if kind == "enum" else _LiteralChoices(choices)},
+        {"enum": choices},
         *([{"enum": converted}] if converted else []),
     )
 
@@ -269,24 +265,3 @@ def param_schema(
         if rules and size + (chars := len(json.dumps(rules | _INFERRED))) <= _SCHEMA_CHARS_MAX:
             result[param_name(name)], size = rules | _INFERRED, size + chars
     return result
-
-
-def _has_literal(rules: Any) -> bool:
-    parts = rules.values() if isinstance(rules, dict) else rules if isinstance(rules, list) else ()
-    return isinstance(rules, _LiteralChoices) or any(map(_has_literal, parts))
-
-
-def accept_working_values(schemas: dict[str, Rules], decoded: Collection[str]) -> list[str]:
-    """Widens each schema that could reject a value with which a run succeeds. Forms still show its first alternative.
-
-    `decoded` are the arguments that every successful run decodes. Returns the arguments whose `Literal` is no longer enforced."""
-    inferred = {
-        name: dict(rules)
-        for name, rules in schemas.items()
-        if isinstance(rules, dict) and _INFERRED.items() <= rules.items()
-    }
-    for name, rules in inferred.items():
-        if (name not in decoded or _has_literal(rules)) and {} not in rules.get("anyOf", ()):
-            del rules["$comment"]
-            schemas[name] = _any_of(rules, {}) | _INFERRED
-    return [name for name, rules in inferred.items() if _has_literal(rules)]

@@ -128,16 +128,14 @@ class PlanWriter:
     The argument `name` of the methods is the preferred name for a new input.
     """
 
-    def __init__(
-        self, node: Node, reads: Reads, gathered: dict[Node, set[Node]], keeps_types: bool
-    ) -> None:
+    def __init__(self, node: Node, reads: Reads, gathered: dict[Node, set[Node]]) -> None:
         self.inputs: dict[str, Any] = {}
         self.ignored_inputs: list[str] = []
         self.gathers = False
         self.names: set[str] = set()  # The classes and functions that it needs.
         self.files: dict[str, bytes] = {}  # For the bundle.
         self._gathered = gathered
-        self._codec = Codec(keeps_types=keeps_types, allows_any_fields=keeps_types)
+        self._codec = Codec(keeps_types=True, allows_any_fields=True)
         # The number of each inline loop, by which a "variable" refers to the item of its "map".
         self._variables: dict[Node, int] = {}
         self._node = node
@@ -218,7 +216,7 @@ class PlanWriter:
         value, schema = constant_value(expr), expr.schema
         # Only this step reads the constant, so a number needs no annotated form beside its real
         # one. Both would make a long list of records too large for the definition.
-        if self._codec.keeps_types and REAL in to_text(self._codec.encode(value, schema)):
+        if REAL in to_text(self._codec.encode(value, schema)):
             # A tag would stand for a value that the annotation must convert, such as a Decimal.
             with contextlib.suppress(EncodingError):
                 if TAG not in to_text(
@@ -254,7 +252,7 @@ class PlanWriter:
         """
         schema, flags = leaf.schema.to_json(), ["trusted"] if not is_untrusted(leaf) else []
         # The engine copies the state of a loop from the result of a step, so its reader converts it.
-        if self._codec.keeps_types and _is_loop_state(leaf) and has_records(leaf.schema):
+        if _is_loop_state(leaf) and has_records(leaf.schema):
             flags.append("converted")
         if isinstance(leaf, Item) and leaf.loop in self._columns:
             return ["item", [leaf.loop.id, leaf.loop.item_names[leaf.index]], schema, *flags]

@@ -63,8 +63,7 @@ def _own_level_code(output: Output) -> str:
     """Returns the code that reads an output of a step in the same loop body, or at the same top
     level.
 
-    A table is read with a default, because it exists only where it is needed, and never in a result
-    that a restart has kept from release 0.3.0.
+    A table is read with a default, because it exists only where it is needed.
     """
     node, is_table = output.node, output.name == EXACT
     if node.kind == "while":

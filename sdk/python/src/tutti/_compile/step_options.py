@@ -70,7 +70,7 @@ def _delay_json(delay: Duration) -> str | int:
 
 
 def _limit_json(limit: Any) -> Any:
-    """Rounds a retry count or a backoff factor down. As in release 0.3.0, 2.5 allows two retries,
+    """Rounds a retry count or a backoff factor down. So 2.5 allows two retries,
     or doubles the delay.
     """
     return int(limit) if isinstance(limit, float) and math.isfinite(limit) else limit

@@ -42,6 +42,11 @@ from tutti._compile.plan import PlanWriter, gathered_steps, plan_text
 from tutti._compile.reads import GATE_PARAM, Reads, may_be_nan, state_code
 from tutti._compile.resources import RESOURCE_OPTIONS, compatible_defaults
 from tutti._compile.sel import render
+from tutti._compile.server_defaults import (
+    add_job_defaults,
+    add_output_defaults,
+    canonical_signal_name,
+)
 from tutti._compile.step_options import (
     CALLER_TYPES,
     applies,
@@ -50,7 +55,6 @@ from tutti._compile.step_options import (
     reuses_interpreter,
 )
 from tutti._files.wiring import Wiring
-from tutti._project.editions import Edition
 from tutti._runtime.context import CONTEXT_FIELDS, CONTEXT_PARAM, RUN_PARAM
 from tutti._runtime.retries import exception_names
 from tutti._trace.clock import clock_default
@@ -115,7 +119,6 @@ class StepWriter:
         code: CodeReferences,
         files: Wiring,
         entry: EntryModule,
-        edition: Edition,
     ) -> None:
         """`defaults` are the workflow's `step_defaults`. `files` adds the settings that pass files
         between steps, and `entry` decides whether a step imports the workflow's module.
@@ -126,7 +129,6 @@ class StepWriter:
         self._defaults = defaults
         self._code = code
         self._entry = entry
-        self._edition = edition
         self._gathered = gathered_steps(files.nodes)
         self._files = files
 
@@ -185,7 +187,7 @@ class StepWriter:
                 if getattr(node, name)
             }
             is_generated = node.kind in ("evaluate", "split")
-            if self._edition.hints_results and is_generated and not node.as_text:
+            if is_generated and not node.as_text:
                 flags["keeps_types"] = True
             param |= _text(plan_text(with_cache_key(plan | flags, node.options)))
 
@@ -293,10 +295,10 @@ class StepWriter:
         if item_fields := item_field_params(node):
             step["params"] |= item_fields
         apply_step_options(step, step_type, options)
-        if self._edition.waits_for_past and step.get("depends_on_past"):
+        if step.get("depends_on_past"):
             step["waits_for_past"] = True
         if step_type.lower() not in ("worker", *CALLER_TYPES):
-            self._edition.apply_to_outputs(step)
+            add_output_defaults(step)
         if (
             isinstance(factor := options.get("backoff_factor"), float)
             and not factor.is_integer()
@@ -331,12 +333,12 @@ class StepWriter:
 
     def _python(self, node: Node) -> Json:
         """Writes a step that calls a function, or a generated step that only evaluates its plan."""
-        writer = PlanWriter(node, self._reads, self._gathered, self._edition.hints_results)
+        writer = PlanWriter(node, self._reads, self._gathered)
         plan: Json = {
             "args": writer.write_arguments(ignored_arguments(node.options)),
             "returns": node.schema.to_json(),
+            "in_project": True,
         }
-        plan |= {"in_project": True} if self._code.runs_in_project else {}
         plan["args"].pop(FILES_INPUT, None)  # Only the cache key reads this input.
         self._note_schemas([node.schema, *node.items, *_argument_schemas(node)])
         self._code.names |= writer.names
@@ -392,19 +394,13 @@ class StepWriter:
             own_module = (
                 "" if function.startswith(f"{PICKLED_MODULE}:") else node.target.function.__module__
             )
-            plan |= self._entry.plan(node.target.function, own_module, "cache" in step)
-            if self._entry.always is None and "imports" not in plan:
-                self._code.omitted.update(
-                    self._entry.missed_modules(self._entry.module, own_module)
-                )
+            plan |= self._entry.plan(node.target.function, own_module)
             # The differences from a plain call that the step must look for in the run, and warn
             # about. See tutti._runtime.observer.
             watch = {
                 "reread": node.reread,
                 "follows_seed": node.follows_seed,
-                "unkeyed_files": node.unkeyed_files,
                 "exempt_files": "cache" in step and exempt_files(node.options),
-                "no_skip": node.assumes_no_skip,
                 "unkeyed_clock": "cache" in step
                 and bool(
                     clock_default(
@@ -492,7 +488,7 @@ class StepWriter:
         if job.type == "Notebook" and "notebook" in step["params"]:
             step["params"]["notebook"]["strict"] = True
         if job.type.lower() not in ("worker", *CALLER_TYPES):
-            self._edition.apply_to_job(step, job.params)
+            add_job_defaults(step, job.params)
         if job.bundle:
             self._code.bundled_params.append(step["params"])
         return self._with_options(step, job.type, node)
@@ -548,7 +544,7 @@ class StepWriter:
         params = self._params(node)
         if node.kind == "wait_for":
             signal, match = (
-                escape(self._edition.signal_name(node.target)),
+                escape(canonical_signal_name(node.target)),
                 {key: {"param": param, "operator": "="} for key, param in params.items()},
             )
             limit = {
@@ -577,7 +573,7 @@ class StepWriter:
             return {
                 "type": "NoOp",
                 "signal_outputs": [
-                    {"name": escape(self._edition.signal_name(node.target)), "params": params}
+                    {"name": escape(canonical_signal_name(node.target)), "params": params}
                 ],
             }
         if node.kind == "next" and node.parent:

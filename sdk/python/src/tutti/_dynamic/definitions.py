@@ -42,7 +42,6 @@ from tutti._dynamic.values import SECRET_IN_ARGUMENT, ArgumentCodec
 from tutti._files.call_inputs import resolve_input_files
 from tutti._files.calls import state_for_call
 from tutti._files.wiring import Wiring
-from tutti._project.editions import Edition
 from tutti._runtime.call import BYTES, STATE_INPUT
 from tutti._runtime.process_settings import HASH_SEED
 from tutti._trace.capture import capture
@@ -85,15 +84,13 @@ class CallCompiler:
         store: BlobStore,
         origins: Origins,
         secrets: Secrets,
-        edition: Edition,
     ) -> None:
-        self.edition = edition
         self.defaults = defaults
         self._arguments = arguments
         self._secrets = secrets
         # By whether the reader is a Python step.
         self._codecs = {
-            for_steps: ArgumentCodec(store, origins, secrets, for_steps, edition.hints_results)
+            for_steps: ArgumentCodec(store, origins, secrets, for_steps)
             for for_steps in (False, True)
         }
         self._bundle = params["bundle"].rpartition(":")[2]
@@ -111,7 +108,7 @@ class CallCompiler:
             else plan.get("function", params["python"]["function"]).partition(":")[0]
         )
         self._module: str = "" if module == PICKLED_MODULE else module
-        self._entry = EntryModule(self._module, always=True)
+        self._entry = EntryModule(self._module, is_imported=True)
         self._bundled = functools.cache(
             lambda cls: cls.of_directory(os.environ["TUTTI_BUNDLE"], self._module)
         )
@@ -147,22 +144,18 @@ class CallCompiler:
         hooks = list(hook_nodes(node.options, self._arguments, node.location, node))
         # `lower` adds a step if an argument must first be converted in Python, but a call can have
         # only one step.
-        nodes = lower([node, *hooks], list(self._arguments), self.edition.hints_results)
+        nodes = lower([node, *hooks], list(self._arguments))
         if len(nodes) > 1 + len(hooks):
             raise EncodingError(
                 "only a Python step can take such an argument. Pass plain data, such as a dict or a dataclass"
             )
-        code, files = (
-            CodeReferences(self.edition.runs_in_project),
-            Wiring(nodes, self.edition.runs_in_project, state_for_call()),
-        )
+        code, files = CodeReferences(), Wiring(nodes, state_for_call())
         writer = StepWriter(
             Reads(assign_names(nodes, self._arguments)),
             self.defaults,
             code,
             files,
             self._entry,
-            self.edition,
         )
         (kind, step), *hook_steps = map(writer.write, nodes)
         resolve_input_files(step, current_lane())

@@ -56,7 +56,6 @@ from tutti._dynamic.scheduler import Scheduler, Waiter
 from tutti._dynamic.sites import Site, call_site, is_workflow_code, project_location
 from tutti._dynamic.values import FILE_IN_OBJECT, ResultCodec
 from tutti._dynamic.variables import Globals
-from tutti._project.editions import has_result_hint
 from tutti._project.late_imports import names_of_call
 from tutti._runtime.first_result import FirstResult
 from tutti._runtime.in_place import is_in_place
@@ -121,14 +120,13 @@ class Dispatcher:
         self.scheduler = scheduler
         self.step_concurrency = step_concurrency
         self._obstacles: dict[str, str] = {}  # Why the loops at these locations are sequential.
-        self.edition = compiler.edition
         functions = own_functions([function], into_steps=False)
         for found in functions:
             if found.__globals__ is not getattr(
                 sys.modules.get(found.__module__), "__dict__", None
             ):
                 continue  # It was pickled, so the file that its code names can be missing or edited.
-            found.__code__, obstacles = with_parallel_loops(found, compiler.edition.parallel_each)
+            found.__code__, obstacles = with_parallel_loops(found)
             self._obstacles |= {
                 project_location(found.__code__.co_filename, line): entry[0]
                 for line, entry in obstacles.items()
@@ -146,7 +144,6 @@ class Dispatcher:
         self._local_calls = LocalCalls(scheduler, results, compiler.defaults)
         # For each call site: how many of its calls were analyzed, and the result so far.
         self._rereads: dict[Any, tuple[int, dict[str, str]]] = {}
-        self._warnings: set[str] = set()
 
     def call_function(self, called: Any, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> Any:
         # A recursive call of the workflow function runs in this process, and is no subworkflow.
@@ -215,7 +212,7 @@ class Dispatcher:
             else "python"
         )
         with uncatchable(f"call {called._name}"):
-            schema = result_schema(function, is_hint := has_result_hint(kind, called, self.edition))
+            schema = result_schema(function, is_hint := kind != "worker")
             node = Node(
                 kind,
                 called._name,
@@ -230,9 +227,7 @@ class Dispatcher:
             values = values | file_inputs(
                 called,
                 bound,
-                self.edition.keys_path_arguments,
                 lambda value: any(map(is_on_node, paths_in(value))),
-                functools.partial(warn, "cache_incomplete"),
             )
         return self._start(
             node,
@@ -257,11 +252,6 @@ class Dispatcher:
         if count < _ANALYZED_CALLS_MAX:
             self._rereads[key] = count + 1, (found := found | reread_arguments(values, frames))
         return found
-
-    def _warn(self, message: str) -> None:
-        if message not in self._warnings and not self.scheduler.history.is_replaying:
-            print(f"{call_site().location}: warning: {message}", file=sys.stderr)
-        self._warnings.add(message)
 
     def _start_job(self, job: Job[Any], inputs: Mapping[str, Any]) -> Future[Any]:
         self.uncalled_jobs[job._created_at] = False
@@ -465,11 +455,7 @@ class Dispatcher:
             reject(
                 f"the option {unsupported[0]} needs a parallel loop, but this one is sequential, because {obstacle}. Use `try`"
             )
-        if not self.edition.parallel_each:
-            self._warn(
-                "with dynamic=True in edition 1, tutti.each is a plain loop. For parallel calls, set edition=2 or use .submit()"
-            )
-        elif options.get("concurrency") != 1:
+        if options.get("concurrency") != 1:
             warn(
                 "loop_sequential",
                 f"{location}: this tutti.each is sequential, because {obstacle}. Use a plain `for`, or .submit()",

@@ -42,7 +42,6 @@ from tutti._dynamic.scheduler import Scheduler
 from tutti._dynamic.server import CallServer
 from tutti._dynamic.sites import is_workflow_code
 from tutti._dynamic.values import ResultCodec
-from tutti._project.editions import Edition
 from tutti._runtime.call import CHANGES_OUTPUT
 from tutti._runtime.operations import invoke
 from tutti._runtime.seeds import process_seeds
@@ -223,15 +222,10 @@ def _prepare(
 ) -> Callable[[_Function], _Function]:
     # After a stop, no call can start, so a `finally` block could do only a part of its work.
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
-    defaults, edition = (
-        Codec().decode(settings["step_defaults"], ANY),
-        Edition(**settings["defaults"]),
-    )
+    defaults = Codec().decode(settings["step_defaults"], ANY)
     server, origins = StepServer(), Origins()
     parking = Parking(is_in_pod="kubernetes" in params)
-    scheduler = Scheduler(
-        CallServer(server), params["bundle"], parking, edition.restarts_like_traced
-    )
+    scheduler = Scheduler(CallServer(server), params["bundle"], parking)
     if scheduler.history.is_replaying:
         parking.report_replay(settings["has_unrecorded_reads"])
     unawaited = scheduler.cleanups.tasks = event_loop.install(scheduler)
@@ -250,7 +244,7 @@ def _prepare(
                 for name, schema in workflow_schemas(function).items()
                 if name not in settings["signal_sources"]
             }
-            compiler = CallCompiler(params, defaults, arguments, server, origins, secrets, edition)
+            compiler = CallCompiler(params, defaults, arguments, server, origins, secrets)
             dispatcher = Dispatcher(
                 function,
                 built_ins,

@@ -30,7 +30,6 @@ from tutti._api.active import active_tracer, dynamic_run
 from tutti._api.control import LoopOptions, each, loop_items
 from tutti._api.endings import Skip
 from tutti._api.options import check_options
-from tutti._compile.loop_rewrite import FAILURE_OPTIONS
 from tutti._dynamic.exits import reject, uncatchable
 from tutti._dynamic.fibers import Fiber, ThreadState, is_bound, read_thread_state
 from tutti._dynamic.scheduler import Scheduler
@@ -154,12 +153,7 @@ class Loop:
         Those must be plain data: a method such as `add` of any other object can have effects that
         the rest of the iteration needs.
         """
-        run: Any = dynamic_run()
-        if (
-            run
-            and not asyncio._get_running_loop()
-            and (run.edition.parallel_each or any(map(self._options.get, FAILURE_OPTIONS)))
-        ):
+        if dynamic_run() and not asyncio._get_running_loop():
             with contextlib.suppress(NameError, AttributeError):
                 return all(
                     isinstance(value, _DATA)

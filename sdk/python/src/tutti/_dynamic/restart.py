@@ -103,8 +103,7 @@ class EarlierRun:
     """The log of the earlier generation, against which the restart matches its operations.
 
     `succeeded` has the keys of the calls that have succeeded, without those whose approval the
-    server does not keep. With `like_traced`, a cleanup undoes only the calls of its own statement.
-    Without it, any cleanup outside a parallel loop undoes all calls since the last savepoint.
+    server does not keep.
 
     Positions refer to the earlier log, unless they are called new.
     """
@@ -113,13 +112,11 @@ class EarlierRun:
         self,
         events: list[Event],
         succeeded: Container[str],
-        like_traced: bool,
         repeats_caught_failures: bool = False,
     ) -> None:
         self.bundle = events[0].value if events else None
         self._events = events
         self._succeeded = succeeded
-        self._like_traced = like_traced
         self._repeats_caught_failures = repeats_caught_failures
         # For the position of each operation, the position at which its outcome was seen.
         self._seen = {
@@ -165,12 +162,7 @@ class EarlierRun:
         for position, event in self._unmatched_calls.items():
             for lane in _with_outer(event.lane):
                 calls[lane].append(position)
-            if (
-                event.is_cleanup
-                and event.undoes
-                and (self._like_traced or event.lane)
-                and not self._was_withdrawn(position)
-            ):
+            if event.is_cleanup and event.undoes and not self._was_withdrawn(position):
                 ends[event.undoes[0], event.undoes[1]] = position
         for (lane, start), end in ends.items():
             inside = calls[lane][
@@ -253,22 +245,12 @@ class EarlierRun:
             if position < self._failing_from
         )
 
-    def later_cleanup(self, lane: str, is_first_new_call: bool) -> tuple[Event, int] | None:
+    def later_cleanup(self, lane: str) -> tuple[Event, int] | None:
         """Before a new call, finds a cleanup of the earlier run that may have undone kept calls.
 
         Returns the cleanup and the new position from which calls must be repeated. That is the
-        first kept call of the cleanup's statement. Without `like_traced`, it can be 0, which stands
-        for everything since the last savepoint.
+        first kept call of the cleanup's statement.
         """
-        for position, event in (
-            self._unmatched_calls.items() if is_first_new_call and not self._like_traced else ()
-        ):
-            if (
-                (event.is_cleanup or position >= self._failing_from)
-                and not event.lane
-                and not self._was_withdrawn(position)
-            ):
-                return event, 0
         return next(
             (
                 (self._events[end], start)
@@ -285,10 +267,10 @@ class EarlierRun:
         )
 
 
-def kept_by_restart(log: list[Event], succeeded: Container[str], like_traced: bool) -> set[str]:
+def kept_by_restart(log: list[Event], succeeded: Container[str]) -> set[str]:
     """The keys of the calls whose outcomes a restart with the same code keeps."""
     earlier, matched, savepoint, has_new_call = (
-        EarlierRun(log, succeeded, like_traced),
+        EarlierRun(log, succeeded),
         dict[int, Event](),
         0,
         False,
@@ -303,7 +285,7 @@ def kept_by_restart(log: list[Event], succeeded: Container[str], like_traced: bo
         matched[position] = earlier.match(event, position) or event._replace(kept=None)
         if event.kind == "call" and matched[position].kept is None and not has_new_call:
             has_new_call = True
-            if cleanup := earlier.later_cleanup(event.lane, is_first_new_call=True):
+            if cleanup := earlier.later_cleanup(event.lane):
                 matched = {
                     at: found for at, found in matched.items() if at < max(savepoint, cleanup[1])
                 }

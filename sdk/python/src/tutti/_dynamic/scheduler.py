@@ -180,9 +180,7 @@ def _recorded_failures(histories: list[History]) -> dict[str, Json]:
 
 
 class Scheduler:
-    def __init__(
-        self, server: CallServer, bundle: str, parking: Parking, restarts_like_traced: bool
-    ) -> None:
+    def __init__(self, server: CallServer, bundle: str, parking: Parking) -> None:
         histories = [
             History(generation, server.values) for generation in range(server.generation + 1)
         ]
@@ -191,7 +189,6 @@ class Scheduler:
         self._server = server
         self._bundle = bundle
         self._parking = parking
-        self._restarts_like_traced = restarts_like_traced
         self._pid, self._thread = os.getpid(), threading.get_ident()
         self._failures = _recorded_failures(histories)
         succeeded = {
@@ -202,7 +199,6 @@ class Scheduler:
         self._earlier = EarlierRun(
             latest_effective_log([] if self.history.is_rewound else self._logs[:-1]),
             succeeded,
-            restarts_like_traced,
             server.repeats_caught_failures,
         )
         self._uuids = UuidGuard(histories, succeeded, bundle)
@@ -297,7 +293,7 @@ class Scheduler:
         is_first, self._has_new_call = not self._has_new_call, True
         if is_first and not is_known:
             self._check_same_calls(event)
-        if not (found := self._earlier.later_cleanup(event.lane, is_first)):
+        if not (found := self._earlier.later_cleanup(event.lane)):
             return
         cleanup, start = found[0], max(found[1], self._savepoint)
         problem = f"the call of {cleanup.name} at {cleanup.location} may have undone earlier calls"
@@ -308,15 +304,7 @@ class Scheduler:
             )
             return
         self._uuids.check_rewind(self.history.events, start, cleanup)
-        # Position 0 from `later_cleanup` means that it knows no statement, and position 1 is the
-        # start of the function.
-        since = (
-            "its statement"
-            if found[1]
-            else "the last savepoint"
-            if start > 1
-            else "the beginning. Edition 2 and tutti.savepoint() limit that"
-        )
+        since = "its statement" if start == found[1] else "the last savepoint"
         print(f"note: {problem}, so the restart repeats all calls since {since}", file=sys.stderr)
         self.history.record(Event("rewind", start))
         self.send()
@@ -335,8 +323,6 @@ class Scheduler:
         if self._earlier.bundle == self._bundle and (
             expected := self._earlier.expected_call(event.lane)
         ):
-            if not self._restarts_like_traced:
-                diverge(event, expected)
             warn(
                 "restart_warning",
                 f"{expected.location}: the restart does not make the same call of {expected.name} as the earlier run, so the "
@@ -524,9 +510,7 @@ class Scheduler:
             for key, outcome in self._server.finished.items()
             if outcome["status"] == "SUCCEEDED"
         }
-        kept = kept_by_restart(
-            log := latest_effective_log(self._logs), succeeded, self._restarts_like_traced
-        )
+        kept = kept_by_restart(log := latest_effective_log(self._logs), succeeded)
         # A call in an `except` block is a cleanup without `undoes`. The restart may not fail again,
         # so such a call is superseded, like one that is not in the log.
         superseded = (

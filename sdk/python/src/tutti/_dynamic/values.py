@@ -91,12 +91,11 @@ class ArgumentCodec(Codec):
         origins: Origins,
         secrets: Secrets,
         for_steps: bool,
-        keeps_types: bool,
     ) -> None:
         super().__init__(
             _CheckedStore(store, secrets),
             for_steps=for_steps,
-            keeps_types=keeps_types,
+            keeps_types=True,
             secrets=secrets,
         )
         self._origins = origins

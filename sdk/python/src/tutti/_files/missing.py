@@ -40,7 +40,7 @@ def _cause(name: str, project: ProjectCopy | None, bundle: str) -> str:
     attempt = os.path.dirname(os.path.realpath(os.environ["TUTTI_WORK_DIR"]))
     is_near = is_below(path := os.path.abspath(name), attempt) or is_below(path, bundle)
     if not project:
-        cause = "A step starts in an empty directory. Open the file relative to Path(__file__).parent, or set edition=2"
+        cause = "The step starts in an empty directory. Set python.copy_bundle to true, or open the file relative to Path(__file__).parent"
         return cause if is_near else ""
     start = f"The step starts in {project.start_name or 'the root'} of a copy of the project"
     if is_below(path, project.root) or is_below(path, bundle):

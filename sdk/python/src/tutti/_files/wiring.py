@@ -24,7 +24,6 @@ from tutti._api.step import Step
 from tutti._api.worker import Worker
 from tutti._cache.files import placement_of
 from tutti._files.state import FILES, OUTERMOST, START_PARAM
-from tutti._project.editions import edition_of
 from tutti._trace.capture import literal
 from tutti._trace.graph import Node
 from tutti._trace.heap import walk
@@ -53,10 +52,7 @@ def _placements(node: Node) -> list[dict[str, Any]]:
     """Returns the placement options of the functions that can change files for this step. Empty if
     there are none, so a nonempty result also marks a writer.
     """
-    if (
-        node.kind == "workflow"
-        and edition_of(node.target.function, node.target.settings).runs_in_project
-    ):
+    if node.kind == "workflow":
         steps = [
             found
             for _, found in walk([node.target.function], into_steps=True)
@@ -104,7 +100,7 @@ class Wiring:
     or is the `last` one of its workflow.
     """
 
-    def __init__(self, nodes: list[Node], is_enabled: bool, start: str = "") -> None:
+    def __init__(self, nodes: list[Node], start: str = "") -> None:
         self.nodes = nodes
         self._start = start
         self._roles: dict[Node, list[str]] = {}
@@ -112,11 +108,7 @@ class Wiring:
         # upstream of it.
         self._sources: dict[Node, list[Node | None]] = {}
         self._upstream: dict[Node, set[Node]] = {}
-        placements = (
-            {node: _placements(node) for node in nodes}
-            if is_enabled and not project_directory.push
-            else {}
-        )
+        placements = {} if project_directory.push else {node: _placements(node) for node in nodes}
         self._writers = {
             step for node in placements if placements[node] for step in (node, *node.loops)
         }

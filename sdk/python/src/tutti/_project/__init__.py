@@ -7,7 +7,7 @@ zip archive with the project's files, the lock of its dependencies, and a copy o
 - Which files: `layout` finds the root and applies the ignore rules, `tracking` and `file_selection`
   keep to what Git tracks, and `imports` adds the modules that steps need.
 - Which packages: `lock`, `requirements` and `environment`.
-- Which defaults: `editions`.
+- Which project, and its settings: `settings`.
 - For code that cannot be loaded without the variables of .env: `env_fallback`.
 - Which libraries several files or pushes share: `leading_imports`, `shared_imports` and `warm_tree`.
 - For a server that runs steps in the user's directory: `in_place`.

@@ -35,10 +35,10 @@ from tutti._compile.entry_module import EntryModule
 from tutti._compile.frozen_values import LEAKED_CHARS_MIN
 from tutti._compile.plan import plan_text
 from tutti._project.archive import entry_name
-from tutti._project.editions import source_file
 from tutti._project.env_file import parse_env_file
 from tutti._project.layout import has_project_file, repository_ancestors
 from tutti._project.lock import script_metadata
+from tutti._project.settings import source_file
 from tutti._project.surroundings import has_files
 from tutti._project.text_files import read_text
 from tutti._project.tracking import summarized
@@ -148,20 +148,14 @@ def warn_about_omitted_code(
     entry: EntryModule,
     callers: Collection[str],
     functions: Iterable[Any],
-    own_omitted: Iterable[str],
 ) -> None:
     """Warns about top-level code that runs before the steps in a plain call, but not in a run.
 
-    That has two causes. A subworkflow has one definition for all its parents, so its steps do not
-    import the parents' modules (`callers`). And in edition 1, steps can omit the module of their
-    own workflow (`own_omitted`). `functions` are those that the steps run.
+    A subworkflow has one definition for all its parents, so its steps do not import the parents'
+    modules (`callers`). `functions` are those that the steps run.
     """
     problems: dict[str, str] = {}
-    omitted = dict.fromkeys(
-        own_omitted,
-        "steps that are defined elsewhere do not run this line. Set import_in_steps=True on the workflow if they "
-        "need it, or else import_in_steps=False",
-    )
+    omitted: set[str] = set()
     for function in functions:
         # The modules of the callers that neither the workflow's module nor the step's imports.
         modules = [
@@ -170,24 +164,25 @@ def warn_about_omitted_code(
             for module in entry.missed_modules(caller, entry.module)
             if module in entry.missed_modules(caller, function.__module__)
         ]
-        omitted |= dict.fromkeys(
-            modules if entry.always is not False else (),
-            f"the steps of a subworkflow in {entry.name} do not run this line. "
-            "Move it to a module that both workflows import",
-        )
+        if entry.is_imported:
+            omitted.update(modules)
         for read, location in entry.changed_reads(function, modules):
             problems[location] = (
                 f"{function.__name__} reads {read.name}, but the step does not import this module and does not see this "
                 "change. Pass the value as an argument, or set it at the top level of the step's module"
             )
-    for module, problem in sorted(omitted.items()):
+    for module in sorted(omitted):
         if line := next(
             _configuring_lines(
                 source_of(path := user_file_of(module)).statements, vars(sys.modules[module])
             ),
             0,
         ):
-            problems.setdefault(format_location(path, line), problem)
+            problems.setdefault(
+                format_location(path, line),
+                f"the steps of a subworkflow in {entry.name} do not run this line. "
+                "Move it to a module that both workflows import",
+            )
     for location, problem in problems.items():
         warn_at(problem, location)
 
@@ -275,18 +270,16 @@ def stays_behind_notice(
     """
     files = _ignored_files_line(root, ignored)
     if is_local:
-        return f"{files}. {IN_PLACE_HINT}" if files and compiled.code.runs_in_project else ""
+        return f"{files}. {IN_PLACE_HINT}" if files else ""
     # The `tutti` program has asked the server. A single file joins the project through its ID.
     kept = os.environ.get("TUTTI_EXPORT_KEPT_PROJECT")
     if is_kept := kept and (is_deployed or compiled.workflow.id.startswith(f"{kept}.")):
         heading = f"On this server, steps run in the directory that it keeps for the project {kept}"
-    elif compiled.code.runs_in_project:
-        heading = "On this server, each run starts in a new copy of the project"
     else:
-        heading = "On this server, each step starts in an empty directory"
+        heading = "On this server, each run starts in a new copy of the project"
     path = source_file(compiled.workflow.function)
     lines = [
-        _outside_files_line(root, path) if compiled.code.runs_in_project else "",
+        _outside_files_line(root, path),
         files and f"{files}, or use object storage",
         _variables_line(os.path.dirname(path) if path else root, bundled),
         "" if is_kept else _state_line(),

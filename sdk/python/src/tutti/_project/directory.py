@@ -25,7 +25,6 @@ from typing import Any
 from tutti._api.workflow import DeclaredWorkflow
 from tutti._compile.definition import Compiled
 from tutti._project.archive import entry_name
-from tutti._project.editions import source_file
 from tutti._project.env_fallback import with_env_fallback
 from tutti._project.export import Bundler, compile_all
 from tutti._project.leading_imports import leading_imports
@@ -34,6 +33,7 @@ from tutti._project.manifest import FORMAT, manifest_entry
 from tutti._project.references import References
 from tutti._project.reporting import USER_ERROR, print_error
 from tutti._project.selection_reads import report_selection_reads
+from tutti._project.settings import source_file
 from tutti._project.shared_imports import import_for, shareable
 from tutti._project.tracking import untracked_notice
 from tutti._project.warm_tree import open_warm_tree

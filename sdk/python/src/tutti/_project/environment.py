@@ -16,7 +16,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from tutti._project.lock import Lock
-from tutti._project.requirements import REQUIREMENTS, find_file, required_python
+from tutti._project.requirements import REQUIREMENTS, required_python
 from tutti._project.workspace import normalized
 
 
@@ -93,7 +93,6 @@ def describe_environment(
     required: Mapping[str, str],
     roots: list[str],
     images: list[str | None],
-    installs_requirements: bool = False,
 ) -> tuple[str, list[str]]:
     """A sentence, and warnings. `required` maps libraries to the files that import them. `images` has an entry for each Python step."""
 
@@ -109,21 +108,8 @@ def describe_environment(
     if images and all(images):
         return f"Steps run with the Python of the image {named}{needs}", []
     others = f". Steps with an image run with the Python of {named}" if named else ""
-    if (
-        lock is None
-        and libraries
-        and not installs_requirements
-        and find_file(roots[0], REQUIREMENTS)
-    ):
-        return f"Steps run with the node's Python{needs}{others}", [
-            f"nodes do not install {REQUIREMENTS}. To install it, set edition=2"
-        ]
     if lock is None:
-        # `uv lock` needs a pyproject.toml that lists them.
-        remedy = (
-            f"list them in {REQUIREMENTS}" if installs_requirements else "lock them with `uv lock`"
-        )
-        advice = f". To ship dependencies, {remedy}" if libraries else ""
+        advice = f". To ship dependencies, list them in {REQUIREMENTS}" if libraries else ""
         return f"Steps run with the node's Python{needs}{advice}{others}", []
     locked = set(
         map(

@@ -57,8 +57,6 @@ from tutti._project.bundle import (
     package_archive,
     precompress,
 )
-from tutti._project.edition_notes import edition_notes
-from tutti._project.editions import Edition, edition_of_directory, project_root, source_file
 from tutti._project.env_fallback import with_env_fallback
 from tutti._project.environment import describe_environment, without_step_packages
 from tutti._project.file_selection import Modules, select_files
@@ -73,6 +71,7 @@ from tutti._project.pickled import pickled_files, pickled_objects
 from tutti._project.relocation import relocate_paths
 from tutti._project.reporting import take_warnings
 from tutti._project.requirements import complete_lock
+from tutti._project.settings import project_root, source_file
 from tutti._project.surroundings import empty_names, searchable_names, start_directory
 from tutti._project.tracking import Tracking, untracked_notice
 from tutti._project.workspace import Workspace, find_workspace, source_directory
@@ -120,7 +119,6 @@ def compile_all(
                 entry,
                 [function.__module__ for function in (*callers, workflow.function)],
                 functions,
-                result.code.omitted,
             )
             result = replace(result, warnings=take_warnings())
             for child in result.subworkflows:
@@ -133,8 +131,7 @@ def compile_all(
 
     for workflow in workflows:
         visit(workflow, ())
-    notes = edition_notes(compiled.values())
-    return [replace(entry, edition_note=notes.get(name, "")) for name, entry in compiled.items()]
+    return list(compiled.values())
 
 
 def _check_inside(path: str, root: str, workflow: DeclaredWorkflow) -> None:
@@ -351,7 +348,7 @@ class Bundler:
         self._precompressed: Precompressed = {}
         self._imports: dict[object, Imports] = {}
         self._bundles: dict[object, Bundle] = {}
-        self._locks: dict[tuple[str, str | None, bool], tuple[Lock | None, list[str]]] = {}
+        self._locks: dict[tuple[str, str | None], tuple[Lock | None, list[str]]] = {}
 
     def prepare(self, paths: Sequence[str], definitions: Collection[str]) -> list[str]:
         """Does the work that the bundles of a project's workflow files share, without loading any. Returns the files that they can have."""
@@ -372,7 +369,7 @@ class Bundler:
         for root in {root for path, root in roots.items() if script_metadata(path) is None}:
             # Only a workflow that needs the lock fails.
             with contextlib.suppress(TuttiError, OSError):
-                self._lock(root, None, find_workspace(root), edition_of_directory(root))
+                self._lock(root, None, find_workspace(root))
         return [file for _, file in files]
 
     def pushed_files(self, workflow: DeclaredWorkflow) -> list[str]:
@@ -389,22 +386,17 @@ class Bundler:
         return self._tracking.problem if self._tracking else ""
 
     def _lock(
-        self, root: str, path: str | None, workspace: Workspace | None, edition: Edition
+        self, root: str, path: str | None, workspace: Workspace | None
     ) -> tuple[Lock | None, list[str]]:
         """Returns the lock for the workflow in the file `path`, and warnings."""
         if project_directory.push:  # Steps use the active Python.
             return None, []
         # Only a script with inline metadata has a lock of its own. Other files share the project's.
         path = path if path and script_metadata(path) is not None else None
-        if (key := (root, path, edition.installs_requirements)) not in self._locks:
+        if (key := (root, path)) not in self._locks:
             try:
                 lock = find_lock(root, path, workspace)
-                self._locks[key] = (
-                    complete_lock(lock, root)
-                    if edition.installs_requirements and not path
-                    else lock,
-                    [],
-                )
+                self._locks[key] = (lock if path else complete_lock(lock, root)), []
             except UnusableWorkspaceLock as error:
                 self._locks[key] = None, [str(error)]
         return self._locks[key]
@@ -412,8 +404,8 @@ class Bundler:
     def _scan(
         self, compiled: Compiled, roots: list[str], objects: dict[str, Any]
     ) -> tuple[Imports, dict[str, str]]:
-        """Returns the imports of the steps, and the local modules outside the project. If the
-        bundle has those, their own imports count.
+        """Returns the imports of the steps, and the local modules outside the project, whose own
+        imports count too.
         """
         code = compiled.code
         modules = [
@@ -449,7 +441,7 @@ class Bundler:
             local |= (
                 found := local_modules(used | self._imports[scanned].foreign, [*roots, *local])
             )
-            if not found or not compiled.edition.ships_local_modules:
+            if not found:
                 return self._imports[scanned], local
 
     def _context_files(
@@ -479,8 +471,6 @@ class Bundler:
         files only if steps require them.
         """
         code, workflow = compiled.code, compiled.workflow
-        if compiled.edition_note:
-            compiled.definition["tutti_edition_note"] = compiled.edition_note
         if not code.bundled_params:
             return Exported(compiled, notices=compiled.notice.splitlines())
         # 1. Find the required files: what the steps import, and what their parameters name. `path`
@@ -491,8 +481,7 @@ class Bundler:
         workspace = None if in_place else find_workspace(root)
         roots = [root, *(workspace.siblings if workspace else ())]
         objects = pickled_objects(code.names)
-        imports, local = self._scan(compiled, roots, objects)
-        shipped = local if compiled.edition.ships_local_modules or in_place else {}
+        imports, shipped = self._scan(compiled, roots, objects)
         files = {file for file in imports.files if file.startswith(os.path.join(root, ""))}
         packages = {
             module_of_file(file)[1].partition(".")[0]
@@ -522,10 +511,10 @@ class Bundler:
         ).encode()
         if imports.namespaces:
             generated[NAMESPACES_FILE] = "\n".join(sorted(imports.namespaces)).encode()
-        lock, lock_warnings = self._lock(root, path, workspace, compiled.edition)
+        lock, lock_warnings = self._lock(root, path, workspace)
         if lock:
             generated[LOCK_NAME] = lock.content
-        elif compiled.edition.uses_active_environment:
+        else:
             generated |= _unlocked_environment_files(compiled)
         listed = self._listings.get(root) or (
             select_files(root, self._tracking, modules) if path else ProjectFiles()
@@ -534,7 +523,7 @@ class Bundler:
         files.update(file for file in listed.untracked if file in modules)
         if in_place:
             generated[LAYOUT_FILE] = layout_file(root, path, shipped)
-        elif code.runs_in_project:
+        else:
             generated |= self._context_files(root, listed, files)
         outside = _local_files(shipped, imports.files, named)
         outside |= (
@@ -594,13 +583,7 @@ class Bundler:
             required,
             [*roots, *shipped],
             _images(compiled, lock is not None),
-            compiled.edition.installs_requirements,
         )
-        warnings += [
-            f"{module} is outside the project {root}, so the nodes must have it. To ship it, set edition=2"
-            for module in local
-            if not shipped and not lock
-        ]
         warnings += omitted_variables(
             root, path, imports.files, bundle.files, compiled, not self._tracking
         )

@@ -7,7 +7,6 @@ import itertools
 import logging
 import pathlib
 import re
-import sys
 from collections.abc import Collection, Iterator
 from importlib.machinery import PathFinder
 from typing import Any
@@ -21,14 +20,14 @@ from tutti._trace.ownership import imported_parts
 _FILES_MAX = 200
 
 
-def _sources_of(package: str, is_library: bool) -> Iterator[str]:
+def _sources_of(package: str) -> Iterator[str]:
     if not package or not (spec := PathFinder.find_spec(package)):
         return iter(())
     directories = spec.submodule_search_locations or ()
     files = (
         file
         for directory in directories
-        if is_user_file(f"{directory}/") != is_library
+        if is_user_file(f"{directory}/")
         for file in pathlib.Path(directory).rglob("*.py")
     )
     return (
@@ -38,30 +37,12 @@ def _sources_of(package: str, is_library: bool) -> Iterator[str]:
             if directories
             else [pathlib.Path(spec.origin or "")]
         )
-        if file.suffix == ".py" and is_user_file(str(file)) != is_library and file.is_file()
+        if file.suffix == ".py" and is_user_file(str(file)) and file.is_file()
     )
 
 
 def _words_in(package: str) -> set[str]:
-    return {
-        word
-        for source in _sources_of(package, is_library=False)
-        for word in re.findall(r"\w+", source)
-    }
-
-
-@functools.lru_cache(maxsize=4096)
-def library_skips(package: str) -> bool:
-    """Whether an installed package of this name can skip the step that calls it."""
-    sources = (
-        ()
-        if package == "tutti" or package in sys.stdlib_module_names
-        else _sources_of(package, is_library=True)
-    )
-    return any(
-        "tutti" in source and re.search(r"\b(Skip|skip_downstream|tutti_outcome)\b", source)
-        for source in sources
-    )
+    return {word for source in _sources_of(package) for word in re.findall(r"\w+", source)}
 
 
 @functools.lru_cache(maxsize=64)

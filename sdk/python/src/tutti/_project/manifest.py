@@ -34,7 +34,7 @@ def manifest_entry(exported: Exported, out: pathlib.Path) -> dict[str, Any]:
         "id": compiled.workflow.id,
         "definition": compiled.definition,
         "blobs": blobs,
-        "strict_warnings": warnings if compiled.edition.strict_warnings else None,
+        "strict_warnings": warnings,
         "pins": [
             {"pointer": pointer, "workflow": child}
             for pointer, child in compiled.version_pointers()

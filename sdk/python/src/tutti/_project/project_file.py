@@ -1,4 +1,4 @@
-"""Reads the name, the edition and `in_place` from tutti.yaml. This package has no YAML parser; the `tutti` program validates the rest of the file."""
+"""Reads `name` and `edition` from tutti.yaml. This package has no YAML parser; the `tutti` program validates the rest of the file."""
 
 from __future__ import annotations
 
@@ -15,9 +15,7 @@ _BLOCK_SCALAR = re.compile(r"(?m)^([ -]*)(\S+:) +[|>][-+\d]*(?: .*)?(?:\n(?:\1 .
 class ProjectSettings(NamedTuple):
     path: str
     name: str
-    edition: int | str  # A string is invalid.
-    names_edition: bool
-    in_place: bool
+    edition: int | str | None
 
 
 def read_project(path: pathlib.Path) -> ProjectSettings:
@@ -39,11 +37,9 @@ def read_project(path: pathlib.Path) -> ProjectSettings:
             )
             entries.append((level, token[0].strip("\"'"), words[index + 2]))
     values = {key: value for level, key, value in entries[1:] if level == entries[1][0]}
-    edition = values.get("edition", "1")
+    edition = values.get("edition")
     return ProjectSettings(
         str(path),
         values.get("name", "").strip("\"'"),
-        int(edition) if edition.isdecimal() else edition,
-        "edition" in values,
-        values.get("in_place") == "true",
+        int(edition) if edition and edition.isdecimal() else edition,
     )

@@ -2,9 +2,8 @@
 Steps must get the file of their bundle.
 
 `relocate_paths` searches the finished definition for strings that start with the project's root and
-name a bundled file. If the edition says so, it replaces the root with a marker, for which each step
-puts its own copy of the project. Only inputs of Python steps can be changed. A path that remains
-gets a warning.
+name a bundled file. It replaces the root with a marker, for which each step puts its own copy of the
+project. Only inputs of Python steps can be changed. A path that remains gets a warning.
 """
 
 from __future__ import annotations
@@ -133,11 +132,7 @@ def relocate_paths(
         {root, os.path.realpath(root)},
         [entry_name(file, root) for file in bundled if file.startswith(os.path.join(root, ""))],
     )
-    for params in (
-        _python_inputs(compiled)
-        if compiled.edition.relocates_paths and not paths.root.search(code)
-        else ()
-    ):
+    for params in () if paths.root.search(code) else _python_inputs(compiled):
         params.update(paths.relocated(params))
     workflow = compiled.definition["workflow"]
     text = json.dumps([workflow.get("params"), workflow["steps"]], ensure_ascii=False)
@@ -150,9 +145,7 @@ def relocate_paths(
         for path in re.findall(rf"{paths.root.pattern}(?:(?:/|\\+)[\w.-]+)*", text)
         if path not in code
     }
-    remedy = "Pass a path that is relative to the project" + (
-        "" if compiled.edition.relocates_paths else ", and set edition=2"
-    )
+    remedy = "Pass a path that is relative to the project"
     return (
         [f"steps get the path {min(left)} of this machine, which a node may not have. {remedy}"]
         if left

@@ -17,9 +17,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from tutti._api.workflow import DeclaredWorkflow
-from tutti._project.editions import source_file
 from tutti._project.env_file import parse_env_file
 from tutti._project.layout import find_project, has_project_file, repository_ancestors
+from tutti._project.settings import source_file
 from tutti._project.text_files import read_text
 from tutti._project.workspace import parse_toml
 from tutti.errors import TuttiError
@@ -188,19 +188,6 @@ def local_values(directory: str) -> dict[str, str]:
         for name, entry in read_references(path).items()
         if name in values and not entry.keys() & {"as", "prefix"}
     }
-
-
-def is_imported(name: str, root: str) -> bool:
-    """Whether the variable has the value from .env in this process, and steps get it as a secret."""
-    if (
-        not (path := _existing_file(root))
-        or not (file := find_env_file(root))
-        or name not in read_references(path)
-    ):
-        return False
-    return parse_env_file(read_text(str(file)), str(file), os.environ).get(name) == os.environ.get(
-        name
-    )
 
 
 def append_references(path: str, added: Mapping[str, Mapping[str, Any]]) -> None:

@@ -188,9 +188,3 @@ def _warn_about_inputs(watch: dict[str, Any], arguments: dict[str, Any]) -> None
         from tutti._cache.observed_files import note_argument_paths
 
         note_argument_paths(paths_in(arguments))
-    if "unkeyed_files" in watch and "TUTTI_CACHE_KEY" in os.environ:
-        from tutti._cache.files import is_on_node, paths_in
-
-        paths = list(paths_in(arguments))
-        if not paths or any(map(is_on_node, paths)):  # Without any, the Path is a default.
-            warn("cache_incomplete", watch["unkeyed_files"])

@@ -19,7 +19,6 @@ from tutti._runtime.run_warnings import warn
 from tutti._runtime.seeds import process_seeds
 from tutti._values import project_directory
 from tutti._values.names import resolve
-from tutti._values.project_copy import ProjectCopy
 from tutti._values.project_directory import IN_PLACE_HINT
 from tutti.errors import EncodingError, Fatal
 
@@ -86,14 +85,9 @@ def import_modules(plan: dict[str, Any]) -> None:
                     "Pass the value as an argument"
                 ) from error
             if not isinstance(error, ModuleNotFoundError):
-                advice = (
-                    ""
-                    if ProjectCopy.current or project_directory.of_step()
-                    else ", in an empty directory. Open files relative to Path(__file__).parent"
-                )
                 raise Fatal(
                     f"importing {module} failed: {error!r}. Unless import_in_steps is False, its top-level code runs on "
-                    f"the node{advice}"
+                    "the node"
                 ) from error
             print(
                 f"warning: the step runs without the top-level code of {module}: {error!r}",
@@ -138,10 +132,5 @@ def explain_missing_module(error: Exception, is_python_workflow: bool) -> None:
             error.msg += ". If it is your own module beside the DAG folder, run `git add` on it, and push again"
         elif not is_python_workflow:
             error.msg += ". To use another Python, set `interpreter`"
-        elif not is_locked and not installs_requirements:
-            error.msg += (
-                ". Set edition=2 on the workflow to give steps requirements.txt and the local modules that the push has imported, and, "
-                "outside a sandbox, the server's virtual environment"
-            )
         if "tutti_airflow" not in sys.modules:
             error.msg += f". {IN_PLACE_HINT}, with your Python environment"

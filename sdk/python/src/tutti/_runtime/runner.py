@@ -62,7 +62,7 @@ from tutti._runtime.outputs import (
 from tutti._runtime.plan import identity
 from tutti._runtime.process import show_log_records, unwinding_on_sigterm
 from tutti._runtime.retries import limit_retries
-from tutti._runtime.run_warnings import report_warnings, warn
+from tutti._runtime.run_warnings import report_warnings
 from tutti._runtime.server import StepServer
 from tutti._runtime.summaries import Summaries
 from tutti._values import project_directory
@@ -220,11 +220,6 @@ def _check_skip(outcome: dict[str, Any], plan: dict[str, Any]) -> None:
     if plan.get("repeated") and outcome.get("status") == "skipped":
         raise Fatal(
             "a step in tutti.repeat cannot skip itself, because the loop would repeat the same state. Return a state that satisfies `until`"
-        )
-    if "no_skip" in plan.get("watch", ()) and outcome.get("status") == "skipped":
-        warn(
-            "call_order",
-            "the push did not foresee this skip, so it also skips unrelated later calls. Add `except tutti.Skip: raise` to the step",
         )
 
 

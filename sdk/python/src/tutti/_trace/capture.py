@@ -16,7 +16,7 @@ from collections.abc import Callable, Generator, Iterator, MappingView
 from typing import Any
 
 from tutti._trace.expr import Collection, Expr, Invocation, Literal, Unknown
-from tutti._trace.frames import limit_here
+from tutti._trace.frames import error_here
 from tutti._trace.frozen import pickled
 from tutti._trace.heap import has_placeholders, placeholders_in
 from tutti._trace.placeholder import Placeholder, Spread, is_open
@@ -60,18 +60,18 @@ def capture(value: Any, group: Grouping = list, enclosing: tuple[int, ...] = ())
     if isinstance(value, Placeholder):
         return value._expr
     if id(value) in enclosing:
-        raise limit_here(
+        raise error_here(
             f"cannot pass a {cls.__name__} that contains itself to a step. Remove the cycle, or create the value in the step",
         )
     if len(enclosing) > _DEPTH_MAX:
-        raise limit_here(
+        raise error_here(
             f"cannot pass a value with more than {_DEPTH_MAX} levels to a step. Flatten it, or create it in the step",
         )
     # A file or a cursor is an iterator too, but fails below like any other client.
     if isinstance(value, Iterator) and (
         isinstance(value, Generator) or not hasattr(value, "close")
     ):
-        raise limit_here(
+        raise error_here(
             "cannot pass a generator or another iterator to a step. Pass a list, such as `list(zip(...))` or `[f(x) for x in ...]`",
         )
     if isinstance(value, MappingView):

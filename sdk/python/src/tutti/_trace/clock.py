@@ -1,6 +1,6 @@
-"""The direct uses of the clock and of unseeded random numbers that no edition traces.
+"""The direct uses of the clock and of unseeded random numbers, which are never traced.
 
-Edition 1 defines these calls, so the set is closed. `reads` observes all other reads.
+`reads` observes all other reads.
 """
 
 from __future__ import annotations

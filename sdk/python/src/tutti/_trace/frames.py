@@ -29,7 +29,6 @@ __all__ = [
     "function_location",
     "is_package_file",
     "is_user_file",
-    "limit_here",
     "user_location",
     "warn_at",
 ]
@@ -49,12 +48,6 @@ def error_at(message: str, location: str, is_final: bool = False) -> DefinitionE
 
 def error_here(message: str, is_final: bool = False) -> DefinitionError:
     return error_at(message, user_location(), is_final)
-
-
-def limit_here(message: str) -> DefinitionError:
-    """For what only tracing cannot do. Edition 1 rejects it, and edition 2 makes the workflow dynamic."""
-    shared = getattr(active_tracer.get(), "shared", None)
-    return error_here(message, is_final=not (shared and shared.edition.reads_outside_in_run))
 
 
 def warn_at(message: str, location: str) -> None:

@@ -18,7 +18,7 @@ from typing import Any
 
 from tutti._trace.digest import value_digest
 from tutti._trace.expr import Expr, Pickled
-from tutti._trace.frames import error_here, limit_here
+from tutti._trace.frames import error_here
 from tutti._trace.heap import walk
 from tutti._trace.ownership import is_importable, is_own_class, is_own_function
 from tutti._trace.placeholder import Placeholder, is_unknown
@@ -131,7 +131,7 @@ def pickled(value: Any, schema: Schema, capture: Callable[[Any], Expr]) -> Pickl
     except Exception as error:  # In a dynamic workflow, it is a local call.
         raise error_here(f"{problem}: {error}. Create the value in a step") from None
     if len(pickler.data) > _OBJECT_BYTES_MAX:
-        raise limit_here(
+        raise error_here(
             f"{problem}: it has more than {_OBJECT_BYTES_MAX // 1024} KiB. Create the value in a step",
         )
     return Pickled(

@@ -81,16 +81,13 @@ class Node:
     function: Any = None
     is_inline: bool = False  # A loop that calls no steps. It is no step itself: whatever reads its results computes them.
     has_effects: bool = False  # A loop with a call that later calls wait for.
-    is_named_last: bool = False  # A step that must not take an ID from the steps that earlier releases made of the same function.
+    is_named_last: bool = False  # A generated step that gets its ID after the others, so that theirs do not depend on it.
     # The first markers of the `try` statements whose bodies have the step.
     inside: frozenset[Node] = frozenset()
     cleans_up: frozenset[Node] = frozenset()  # The same for their `finally` parts.
     # The settings of the step that runs the function of a dynamic workflow.
     driver: dict[str, Any] | None = None
     reread: dict[str, str] = field(default_factory=dict)  # See tutti._trace.rereads.
-    unkeyed_files: str = ""  # The warning of a cached step for the case that a Path argument names a file of the node.
-    assumes_no_skip: bool = False  # The order of unread calls relies on it.
-    is_serialized: bool = False  # It overlaps with another call unless it is ordered as unread.
     # In a plain call, it would continue a seeded sequence of random numbers.
     follows_seed: bool = False
     # About state of the push that a Python step misses. It adds them to its run.

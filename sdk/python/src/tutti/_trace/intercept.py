@@ -77,7 +77,7 @@ def prepare(function: Any, /, *args: Any, **kwargs: Any) -> Callable[[], Any]:
 def prepare_statement(function: Any, /, *args: Any, **kwargs: Any) -> Callable[[], Any]:
     """Like `prepare`, for a call whose result is discarded."""
     call = prepare(function, *args, **kwargs)
-    return effects.watched_statement(tracer, call) if (tracer := current_tracer()) else call
+    return effects.watched_statement(call) if current_tracer() else call
 
 
 def after_loop(value: Any, name: str) -> Any:

@@ -275,7 +275,7 @@ def prepare(tracer: Tracer, function: Any, args: tuple[Any, ...], kwargs: dict[s
     name, receiver = _identify(function)
     check_clock(tracer, function, name, args)
     if receiver and args and name in ("execute", "executemany", "executescript"):
-        effects.note_statement(tracer, receiver[0], args[0])
+        effects.check_statement(receiver[0])
     reads.note_call(tracer, function, args, kwargs)
     if name == "joblib.parallel:Parallel" and not isinstance(function, type) and len(args) == 1:
         return functools.partial(concurrency.joblib_call, tracer, function, args[0], prepare)

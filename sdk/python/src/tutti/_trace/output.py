@@ -51,10 +51,7 @@ def output_call(
         add_sleep(tracer, args)
         return lambda: None
     if name == "time:sleep":
-        require_run(tracer, "sleeps before the first step")
-        tracer.warn(
-            "this waits when the workflow is pushed, and not in a run. Move it into a step, unless that is intended"
-        )
+        require_run("sleeps before the first step")
     logger = logging.root if name.startswith("logging:") else getattr(function, "__self__", None)
     logger = logger.logger if type(logger) is logging.LoggerAdapter else logger
     is_log = name in ("log", "logging:log") and bool(args) and type(args[0]) is int

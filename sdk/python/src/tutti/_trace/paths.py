@@ -11,7 +11,6 @@ The graph is valid only if the function does the same each time, so the result i
 
 - Each path is traced again, with one more pass through every loop, and must make the same calls.
   That reveals the clock, random numbers and state that is hidden in libraries.
-- A side effect must happen on all paths (`_check_effects`).
 - A `finally` must make the same calls wherever its `try` fails (`_check_failures`).
 
 A loop must not read what it changes, which also rejects a harmless memo dictionary. So if the
@@ -31,14 +30,13 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from tutti._api.active import active_tracer, running_traces
-from tutti._api.endings import Skip
-from tutti._project.editions import Edition, project_root
-from tutti._project.late_imports import library_skips, reachable_names
+from tutti._project.late_imports import reachable_names
+from tutti._project.settings import project_root
 from tutti._trace import intercept
 from tutti._trace.cleanups import check_failure
 from tutti._trace.clock import CLOCK, clock_default
-from tutti._trace.effects import DEPENDS_ON_RUN, changed_message, restore_environment, watch_effects
-from tutti._trace.expr import Expr, Output, sources_of
+from tutti._trace.effects import changed_message, watch_effects
+from tutti._trace.expr import Expr
 from tutti._trace.frames import (
     FinalError,
     format_location,
@@ -46,8 +44,7 @@ from tutti._trace.frames import (
     is_user_file,
     warn_at,
 )
-from tutti._trace.graph import CALL_KINDS, Node
-from tutti._trace.heap import walk
+from tutti._trace.graph import Node
 from tutti._trace.placeholder import Placeholder, Spread
 from tutti._trace.presets import COMBINATIONS_MAX, Presets
 from tutti._trace.program import Program
@@ -104,8 +101,8 @@ def _user_error(
     depends_on_run = "Placeholder" in message or (
         tracer.decisions and type(error) not in (NameError, AttributeError, TypeError)
     )
-    # In edition 2, an error is final only if nothing that a run would supply can have caused it.
-    if tracer.shared.edition.reads_outside_in_run and type(error) is not NameError:
+    # Except for a wrong name, it is final only if nothing that a run would supply can have caused it.
+    if type(error) is not NameError:
         depends_on_run = depends_on_run or bool(
             tracer.scopes[0].calls
             or tracer.shared.outside.variables
@@ -119,7 +116,7 @@ def _add_result(tracer: Tracer, function: Callable[..., Any], value: Any) -> Non
     return None.
     """
     location = function_location(function)
-    schema = result_schema(function, is_hint := tracer.shared.edition.hints_results)
+    schema = result_schema(function, is_hint=True)
     if schema != NONE:
         node = tracer.add(
             "value",
@@ -129,7 +126,7 @@ def _add_result(tracer: Tracer, function: Callable[..., Any], value: Any) -> Non
             after_all=True,
             identity="result",
         )
-        node.location, node.is_result, node.is_hint = location, True, is_hint
+        node.location, node.is_result, node.is_hint = location, True, True
     elif value is not None:
         raise FinalError(
             f"{function.__name__} is annotated to return None, but returns a value", location
@@ -144,7 +141,7 @@ def _try_path(
     passes: int,
     failure: tuple[Tracer, int] | None = None,
 ) -> Tracer:
-    """Runs one trace, and then restores the globals and the environment. Errors are left in
+    """Runs one trace, and then restores the globals. Errors are left in
     `tracer.errors`. `Tracer.__init__` describes the last three arguments.
     """
     tracer = Recorder(shared, answers, passes, sys._getframe(), failure)
@@ -172,7 +169,6 @@ def _try_path(
     finally:
         running_traces.remove(tracer)
         active_tracer.reset(token)
-        restore_environment(tracer)
         for name in shared.program.restore_variables(always=bool(tracer.errors or shared.presets)):
             if not (shared.presets and shared.presets.current):
                 tracer.warn(changed_message(name), function_location(function))
@@ -252,103 +248,6 @@ def _trace_round(
     return tracers
 
 
-def _may_skip(function: Callable[..., Any], tracers: list[Tracer]) -> bool:
-    """Whether a step may be skipped, in which case a new edge would skip its downstream steps too.
-
-    Python steps are judged by whether they or their libraries name Skip. The code of a worker or a
-    program is `unknown`, so it may always skip. That matters only if a later call of the same scope
-    is not downstream of it yet.
-    """
-    for tracer in tracers:
-        upstream: dict[Node | None, set[Node]] = {}
-        unknown: set[Node] = set()
-        for call in tracer.scopes[0].calls:
-            node = call.node
-            direct = {
-                *call.after,
-                *node.loops,
-                *(
-                    part.node
-                    for _, expr in call.args
-                    for part in expr.walk()
-                    if isinstance(part, Output)
-                ),
-            }
-            upstream[node] = direct.union(*(upstream.get(other, ()) for other in direct))
-            if any(other.parent is node.parent for other in unknown - upstream[node]):
-                return True
-            unknown |= (
-                {node}
-                if node.kind == "worker"
-                or (node.kind == "job" and node.target.type not in ("Copy", "Dbt"))
-                else set()
-            )
-    return (
-        not (names := reachable_names(function)).isdisjoint(
-            ("Skip", "skip_downstream", "tutti_outcome")
-        )
-        or any(map(library_skips, names))
-        or any(
-            issubclass(value, Skip)
-            for _, value in walk([function], into_steps=True)
-            if issubclass(type(value), type)
-        )
-    )
-
-
-def _mark_serialized(unread: set[Node], tracers: list[Tracer]) -> None:
-    """Marks the unread calls that can overlap with another call, as long as they are not ordered."""
-    for tracer in tracers:
-        upstream: dict[Node, set[Node]] = {}
-        for call in tracer.scopes[0].calls:
-            node = call.node
-            direct = {*call.after, *sources_of(*(expr for _, expr in call.args))}
-            upstream[node] = direct.union(*(upstream.get(other, ()) for other in direct))
-            for other in (
-                upstream.keys() - upstream[node] - {node} if node.kind in CALL_KINDS else ()
-            ):
-                if other.kind in CALL_KINDS and other.parent is node.parent:
-                    other.is_serialized |= other in unread
-                    node.is_serialized |= node in unread
-
-
-def _order_unread_calls(function: Callable[..., Any], tracers: list[Tracer]) -> bool:
-    """Makes later calls wait for each call whose result nothing reads, since it is made for its
-    effect.
-
-    Returns whether it has found new ones. It does nothing if a step may be skipped or has a trigger
-    rule, because another edge would then change which steps run.
-    """
-    calls, shared = (
-        [call for tracer in tracers for call in tracer.scopes[0].calls],
-        tracers[0].shared,
-    )
-    exprs = [
-        *(expr for call in calls for _, expr in call.args),
-        *(expr for tracer in tracers for expr in tracer.decisions),
-    ]
-    read = shared.awaited | {
-        part.node for expr in exprs for part in expr.walk() if isinstance(part, Output)
-    }
-    unread = (
-        {call.node for call in calls if call.node.kind in CALL_KINDS and call.node.schema != NONE}
-        - read
-        - shared.unread
-    )
-    if (
-        not unread
-        or shared.edition.orders_all_calls
-        or any("trigger_rule" in call.node.options for call in calls)
-        or _may_skip(function, tracers)
-    ):
-        return False
-    shared.unread |= unread
-    _mark_serialized(unread, tracers)
-    for call in calls:
-        call.node.assumes_no_skip = True
-    return True
-
-
 def _trace_until_stable(
     function: Callable[..., Any], arguments: Mapping[str, Expr], shared: Shared
 ) -> list[Tracer]:
@@ -360,7 +259,7 @@ def _trace_until_stable(
             if not shared.finish_round():
                 raise
         else:
-            if not shared.finish_round() and not _order_unread_calls(function, tracers):
+            if not shared.finish_round():
                 return tracers
     raise DefinitionError(
         "the loops of this workflow behave differently in each trace. Compute their items in a step",
@@ -394,11 +293,7 @@ def _is_same_with_presets(
         for call in tracer.scopes[0].calls
         if call.node not in outputs
     ]
-    return (
-        calls == other.scopes[0].calls
-        and tracer.decisions == other.decisions
-        and tracer.effects == other.effects
-    )
+    return calls == other.scopes[0].calls and tracer.decisions == other.decisions
 
 
 def _trace_with_presets(
@@ -443,13 +338,6 @@ def _trace_all(
         raise
 
 
-def _check_effects(tracers: list[Tracer]) -> None:
-    """Rejects a side effect that only some paths have, since the push makes it regardless."""
-    for location, effect in (entry for tracer in tracers for entry in tracer.effects.items()):
-        if any(location not in tracer.effects for tracer in tracers):
-            raise FinalError(f"this {effect} {DEPENDS_ON_RUN}", location)
-
-
 def _check_failures(
     function: Callable[..., Any], arguments: Mapping[str, Expr], tracers: list[Tracer]
 ) -> None:
@@ -481,7 +369,6 @@ def _check_failures(
 def trace_paths(
     function: Callable[..., Any],
     arguments: Mapping[str, Expr],
-    edition: Edition,
     outside: Outside,
     separates_branches: bool,
 ) -> list[Path]:
@@ -492,9 +379,7 @@ def trace_paths(
     watch_effects()
     reachable_names.cache_clear()
     with _lock:
-        shared = Shared(
-            Program(intercept), edition, project_root(function), outside, separates_branches
-        )
+        shared = Shared(Program(intercept), project_root(function), outside, separates_branches)
         try:
             if location := clock_default(function):
                 raise FinalError(CLOCK, location)
@@ -503,7 +388,6 @@ def trace_paths(
             tracers = _trace_all(function, arguments, shared)
             # Only the next trace shows the native code of a module that a library has just imported.
             shared.is_observed = len(sys.modules) == modules
-            _check_effects(tracers)
             for tracer in tracers:
                 _check_agreement(
                     tracer,

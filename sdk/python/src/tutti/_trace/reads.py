@@ -47,13 +47,9 @@ from tutti.errors import DefinitionError
 
 _READS_CLOCK, _LISTS, _DRAWS = "reads the clock", "lists a directory", "draws random numbers"
 _READS_STEP_FILE = "reads a file that an earlier step can change"
-# If the user's code does one of these itself, the graph is wrong for certain. Edition 2 then never
-# traces the function, and edition 1 has these warnings.
-_WARNINGS = {
-    _READS_CLOCK: "this reads the clock when the workflow is pushed, and not in a run. Use tutti.run_time() or a step",
-    _LISTS: "this lists a directory when the workflow is pushed, so each run gets the same files. List it in a step, or set edition=2",
-    _READS_STEP_FILE: "",
-}
+# If the user's code does one of these itself, the graph is wrong for certain, so the function is
+# never traced.
+_NEVER_TRACED = frozenset({_READS_CLOCK, _LISTS, _READS_STEP_FILE})
 # These modules make calls for the user's code. What the rest of this package reads belongs to the push.
 _PROXIES = frozenset(
     f"tutti._trace.{name}"
@@ -117,13 +113,11 @@ def _is_direct(frames: list[FrameType]) -> bool:
 def _report(tracer: Tracer, action: str, is_direct: bool = False, location: str = "") -> None:
     """`action` completes "this ..."."""
     outside, location = tracer.shared.outside, location or user_location()
-    is_certain = is_direct and action in _WARNINGS
-    if not outside.may_freeze or (is_certain and tracer.shared.edition.reads_outside_in_run):
+    is_certain = is_direct and action in _NEVER_TRACED
+    if not outside.may_freeze or is_certain:
         error = DefinitionError if is_certain else OutsideRead
         tracer.errors.append(error(f"this {action}. Do that in a step", location))
         raise tracer.errors[-1]
-    if is_certain and _WARNINGS[action]:
-        tracer.warn(_WARNINGS[action], location)
     outside.frozen.setdefault(location, action)
 
 
@@ -167,19 +161,14 @@ def _note_path(tracer: Tracer, value: Any, frames: list[FrameType], use: str) ->
     if path.startswith("/sys/") and not _is_direct(frames) and is_pure(_module(frames[-1])):
         return None
     if use == "list":
-        is_firm = not is_inside or tracer.shared.edition.runs_in_project
-        return _report(tracer, _LISTS, is_firm and _is_direct(frames))
+        return _report(tracer, _LISTS, _is_direct(frames))
     follows_step = tracer.open_loops or any(
         call.node.kind in ("python", "workflow", "foreach", "while")
         for call in tracer.scopes[0].calls
     )
     # A test for a file counts also before the first step, because a parent workflow may write it.
     is_test = use == "stat" and _is_direct(frames)
-    if (
-        tracer.shared.edition.runs_in_project
-        and (is_inside or not os.path.isabs(name))
-        and (follows_step or is_test)
-    ):
+    if (is_inside or not os.path.isabs(name)) and (follows_step or is_test):
         return _report(tracer, _READS_STEP_FILE, is_test or use == "open")
     if not _is_pushed(tracer, path):
         _report(tracer, f"reads {name!r}, which is not a pushed file")
@@ -377,9 +366,7 @@ def observing(tracer: Tracer, location: str) -> Iterator[None]:
 
     def note_variable(name: str, frame: FrameType) -> None:
         frames = _library_frames(tracer, frame) if threading.get_ident() == tracer.thread else None
-        # `effects` reads the variables that the function sets, to restore them.
-        is_restoring = frame.f_back and _module(frame.f_back) == "tutti._trace.effects"
-        if frames is not None and not is_restoring and is_users_read(frames):
+        if frames is not None and is_users_read(frames):
             tracer.shared.outside.variables.setdefault(user_location(), set()).add(name)
 
     state, previous, has_gc = _numpy_state(), sys.getprofile(), gc.isenabled()

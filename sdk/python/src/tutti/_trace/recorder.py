@@ -3,9 +3,8 @@
 At the push, the function is *traced*: it is called with placeholders for the values that only a run
 knows. `tutti._api` forwards each call of a step, a job, a signal or a loop to the active trace, and
 `Recorder` is that trace. It validates the call, captures the arguments as expressions, adds a node
-through its base class `Tracer`, and returns a placeholder for the result. A call without a result
-is made for its effect, so it is *ordered*: it waits for all earlier calls, and later calls wait for
-it.
+through its base class `Tracer`, and returns a placeholder for the result. Each call waits for
+all earlier ones, as in a plain call.
 
 A Python step runs in another process, where it does not share arguments, globals, seeds or settings
 with the caller. `call_function` rejects the differences that it can prove. For the others, it notes
@@ -28,10 +27,9 @@ from tutti._api.step import Step
 from tutti._api.worker import Worker
 from tutti._api.workflow import DeclaredWorkflow
 from tutti._cache.files import file_inputs, paths_in
-from tutti._project.editions import has_result_hint
 from tutti._project.late_imports import names_of_call, reachable_names
 from tutti._runtime.seeds import subworkflow_warnings
-from tutti._trace.effects import changed_variables, check_step_state
+from tutti._trace.effects import check_step_state
 from tutti._trace.expr import (
     BUILTINS,
     Argument,
@@ -48,7 +46,6 @@ from tutti._trace.frames import (
     error_here,
     format_location,
     is_user_file,
-    limit_here,
     user_location,
 )
 from tutti._trace.frozen import FrozenFunction, freeze
@@ -126,47 +123,28 @@ class Recorder(Tracer):
             bound = inspect.signature(function).bind(*args, **kwargs)
         except TypeError as error:
             message = f"cannot call {function.__name__}: {error}"
-            raise (
-                limit_here(message) if is_open(args) else error_here(message, is_final=True)
-            ) from None
+            raise error_here(message, is_final=not is_open(args)) from None
         arguments = self._arguments(bound.arguments)
         self.shared.called_jobs.update(
             hook._created_at for hook in objects_in(called._options) if isinstance(hook, Job)
         )
         # `frozen` is what the step runs: a copy of the function if the step cannot import it.
-        # `unkeyed` collects warnings about files that the key of a cached step does not cover.
-        frozen, unkeyed = None, list[str]()
+        frozen = None
         if kind == "python":
-            check_step_state(
-                self, function, getattr(called, "_bound", ()), name, dict(called._options)
-            )
+            check_step_state(self, function, getattr(called, "_bound", ()), name)
             frozen = freeze(function)
             if returns_client(function) or isinstance(vars(frozen).get("_pickle"), TypeError):
                 raise error_here(
                     f"{name} returns or uses an object that cannot be pickled. Create it in the steps that use it"
                 )
-            arguments |= self._arguments(
-                file_inputs(
-                    called,
-                    bound,
-                    self.shared.edition.keys_path_arguments,
-                    self._names_file,
-                    unkeyed.append,
-                )
-            )
+            arguments |= self._arguments(file_inputs(called, bound, self._names_file))
         elif isinstance(called, DeclaredWorkflow):
             for step in [
                 value
                 for _, value in walk([called], into_steps=True)
                 if isinstance(value, Step) and is_importable(value.function)
             ]:
-                check_step_state(
-                    self,
-                    step.function,
-                    (),
-                    name,
-                    {**called.settings.get("step_defaults", {}), **step._options},
-                )
+                check_step_state(self, step.function, (), name)
         # `identity` lets all traces share the node of this call. It uses the code, because a nested
         # function is a new object in each trace. The functions that one factory returns share their
         # code too, so the digest of the frozen copy tells them apart.
@@ -181,9 +159,7 @@ class Recorder(Tracer):
             getattr(inspect.unwrap(function), "__code__", function),
             target.digest if isinstance(target, FrozenFunction) else target,
         )
-        schema = result_schema(
-            function, is_hint := has_result_hint(kind, called, self.shared.edition)
-        )
+        schema = result_schema(function, is_hint := kind != "worker")
         node = self.add(
             kind,
             name,
@@ -194,7 +170,6 @@ class Recorder(Tracer):
             options=dict(called._options),
             after=called._after,
             identity=identity,
-            ordered=schema == NONE,
             is_hint=is_hint and REMOTE_OPTIONS.isdisjoint(called._options),
         )
         if kind == "python":
@@ -205,16 +180,9 @@ class Recorder(Tracer):
                 for name, use in reread_arguments(bound.arguments, self.frames()).items()
                 if node.reread.get(name) != "value"
             }
-            if unkeyed:
-                node.unkeyed_files = unkeyed[0]
-                self.warn(node.unkeyed_files)
             node.follows_seed |= self._follows_seed(function)
             names = functools.partial(names_of_call, function, bound.arguments.values())
-            node.warnings |= {
-                self.shared.program.settings.warning_for(
-                    node.options, names, self.environment.keys() - changed_variables(self)
-                )
-            } - {""}
+            node.warnings |= {self.shared.program.settings.warning_for(node.options, names)} - {""}
         elif kind == "workflow" and (self.steps_have_seed or self.has_seed):
             # The subworkflow will not continue the seeded random numbers. Only a Python step can
             # report that in the run, so the latest one gets the warning.
@@ -297,8 +265,15 @@ class Recorder(Tracer):
                 "input_files": {name: _file_source(source) for name, source in files.items()},
             }
         args = self._arguments({**job.params, **inputs})
-        if job.type == "Shell" and "script" in job.params:
-            self._check_script(job, args["script"], inputs)
+        if (
+            job.type == "Shell"
+            and "script" in job.params
+            and not isinstance(args["script"], Literal)
+        ):
+            self.warn(
+                "the shell runs any command that is in this value. Pass it as an argument instead, as in "
+                "`tutti.shell('echo \"$name\"')(name=name)`"
+            )
         node = self.add(
             "job",
             _step_name(job._name),
@@ -308,29 +283,9 @@ class Recorder(Tracer):
             options=dict(job._options),
             after=job._after,
             identity=(job.type, repr(job.fields), schema),
-            ordered=job.ordered or schema == NONE,
         )
         outputs = tuple(Output(node, name, field) for name, field in schema.fields.items())
         return None if schema == NONE else Placeholder(Collection(outputs, "record", schema))
-
-    def _check_script(self, job: Job[Any], script: Expr, inputs: Mapping[str, Any]) -> None:
-        if not isinstance(script, Literal):
-            self.warn(
-                "the shell runs any command that is in this value. Pass it as an argument instead, as in "
-                "`tutti.shell('echo \"$name\"')(name=name)`"
-            )
-            return
-        for name in set(changed_variables(self)) - {
-            *inputs,
-            *job._options.get("env", ()),
-            *job._options.get("secrets", ()),
-        }:
-            if f"${name}" in script.value or f"${{{name}" in script.value:
-                raise error_here(
-                    f"the script reads the environment variable {name}, which the workflow function has changed only at the "
-                    "push. Pass the value as an argument, or set it with env=",
-                    is_final=True,
-                )
 
     def call_signal(
         self, is_wait: bool, signal: str, params: Mapping[str, Any], options: Mapping[str, Any]
@@ -343,11 +298,7 @@ class Recorder(Tracer):
         for name, expr in args.items():
             if expr.schema.kind not in ("int", "str", "date", "datetime"):
                 message = f"the signal parameter {name} is of type {expr.schema}, but must be an int, a str or a date"
-                raise (
-                    limit_here(message)
-                    if expr.schema == ANY
-                    else error_here(message, is_final=True)
-                )
+                raise error_here(message, is_final=expr.schema != ANY)
         kind: Kind = "wait_for" if is_wait else "announce"
         self.add(kind, f"{kind}_{signal}", args, target=signal, options=dict(options), ordered=True)
 

@@ -16,7 +16,6 @@ from dataclasses import dataclass, field
 from types import CodeType
 from typing import Any
 
-from tutti._project.editions import Edition
 from tutti._trace.graph import Node
 from tutti._trace.presets import Presets
 from tutti._trace.program import Program
@@ -32,8 +31,6 @@ class Outside:
     frozen: dict[str, str] = field(default_factory=dict)  # Such reads, by source location.
     # The names of the environment variables that were read, by source location.
     variables: dict[str, set[str]] = field(default_factory=dict)
-    # Those that the function has set itself. They are restored after each trace.
-    assigned_variables: set[str] = field(default_factory=set)
     # The user's code that has run, with its globals.
     code: dict[CodeType, dict[str, Any]] = field(default_factory=dict)
 
@@ -48,7 +45,6 @@ class Shared:
     """One path can reveal something that matters on all paths, such as a variable that a loop changes. All paths are then traced again."""
 
     program: Program
-    edition: Edition
     project_root: str
     outside: Outside
     # Whether a call that several paths reach is a step of its own on each.
@@ -72,9 +68,6 @@ class Shared:
     )
     # The `try` statements whose `finally` must become steps. See `cleanups`.
     cleanup_sites: set[Hashable] = field(default_factory=set)
-    awaited: set[Node] = field(default_factory=set)  # The calls that `.after()` names.
-    # The calls whose results nothing reads or awaits. The next round makes them ordered.
-    unread: set[Node] = field(default_factory=set)
     presets: Presets | None = None
     # Whether the current round has found a new fact.
     has_learned: bool = False

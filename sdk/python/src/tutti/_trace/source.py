@@ -38,7 +38,6 @@ class Source:
         # For the line of a `try` whose handlers only log and raise, whether it has `finally`.
         self.reporting: dict[int, bool] = {}
         self.while_tests: set[int] = set()
-        self.branches: dict[int, range] = {}  # For a line of a test, the lines that depend on it.
         for statement in self.statements:
             for node in ast.walk(statement):
                 self._add(node)
@@ -46,14 +45,6 @@ class Source:
     def _add(self, node: ast.AST) -> None:
         if isinstance(node, ast.While):
             self.while_tests |= {*_lines(node.test), node.lineno}
-        elif isinstance(node, (ast.If, ast.IfExp, ast.BoolOp, ast.Match)):
-            tests = (
-                [case.pattern for case in node.cases]
-                if isinstance(node, ast.Match)
-                else [getattr(node, "test", node)]
-            )
-            for line in (line for test in tests for line in _lines(test)):
-                self.branches.setdefault(line, _lines(node))
         elif type(node).__name__ in ("Try", "TryStar"):
             fields = vars(node)
             if all(
@@ -90,7 +81,7 @@ def is_output(statement: ast.stmt) -> bool:
     )
 
 
-def _lines(node: ast.expr | ast.stmt | ast.pattern) -> range:
+def _lines(node: ast.expr | ast.stmt) -> range:
     return range(node.lineno, (node.end_lineno or node.lineno) + 1)
 
 

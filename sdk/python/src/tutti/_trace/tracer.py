@@ -10,9 +10,9 @@ things to it:
   The rest goes into a generated `check` step, before the next ordered call or at the end of the
   scope.
 - Calls (`node`, `record`) become steps. A node is identified by its call stack and its number of
-  occurrences there, so that all paths share the node of the same call. Calls depend on each other
-  only through their data, except for *ordered* calls. These are barriers: they wait for all earlier
-  calls of the scope, and all later calls wait for them.
+  occurrences there, so that all paths share the node of the same call. Calls of steps are
+  *ordered*, as are signals and sleeps: they wait for all earlier calls of the scope, and all later
+  calls wait for them. Other generated steps depend on each other only through their data.
 - Truth tests (`decide`) are *decisions*, and get their answer from the path that is being traced. A
   condition that the engine cannot evaluate gets a generated step.
 
@@ -187,8 +187,6 @@ class Tracer:
         self.scopes = [Scope(None)]
         self.decisions: dict[Expr, bool] = {}
         self.decision_locations: list[str] = []
-        # The lines of each frame that run only because of a decision. `effects` reads them.
-        self.branches: list[tuple[FrameType, range]] = []
         # `managers`: the open `with` statements, each with a callback for `_check_handlers`.
         self.managers: dict[object, Callable[[str, bool], None]] = {}
         self.collecting: list[list[Any]] = []  # The lists that comprehensions are filling.
@@ -203,10 +201,6 @@ class Tracer:
         self.loop_variables: dict[tuple[FrameType, str], tuple[Any, Hashable]] = {}
         # `effects`: the IDs of the library objects whose items or attributes were assigned to.
         self.assigned: set[int] = set()
-        # `effects`: what the function has done outside the process, by source location.
-        self.effects: dict[str, str] = {}
-        # `effects`: the original value of each environment variable that the function has changed.
-        self.environment: dict[str, str | None] = {}
         # `reads`: the user's code that has run, and where it has started a thread.
         self.own_code: set[CodeType] = set()
         self.started_thread = ""
@@ -495,11 +489,7 @@ class Tracer:
         if node.kind not in ("evaluate", "value", "marker"):
             self._check_handlers("a step, which runs later", is_step=True)
         self.try_blocks.note_node(node)
-        # An earlier round may have found that nothing reads the result (`shared.unread`). Such a
-        # call is made for its effect, so its order matters.
-        ordered |= node in self.shared.unread or (
-            node.kind in CALL_KINDS and self.shared.edition.orders_all_calls
-        )
+        ordered |= node.kind in CALL_KINDS
         is_effect = ordered and node.kind != "marker"
         # A loop that contains a step cannot be inline, and a loop with an ordered call is itself
         # ordered. The loop was opened without knowing that, so another round is needed.
@@ -528,7 +518,6 @@ class Tracer:
                 if isinstance(expr, Gather) and not expr.loop.is_inline
                 else set()
             )
-            self.shared.awaited |= {expr.node} if isinstance(expr, Output) else set()
         if ordered:
             scope.barrier, scope.barrier_index = node, len(scope.calls)
         scope.calls.append(Call(node, tuple(args.items()), frozenset(upstream)))
@@ -549,10 +538,6 @@ class Tracer:
                 "`while` cannot test a value that is known only when the workflow runs. Use tutti.repeat(step, state, until=...)"
             )
         self.capture(Placeholder(expr))
-        self.branches += [
-            (frame, source_of(frame.f_code.co_filename).branches.get(frame.f_lineno, range(0)))
-            for frame in frames
-        ]
         scope = self.scopes[-1]
         site = tuple((frame.f_code, frame.f_lasti) for frame in frames)
         scope.repetition = scope.tests[site]
@@ -610,8 +595,7 @@ class Tracer:
             )
             return Operation((condition, Item(loop, 0)), "within")
         node = self.add("evaluate", "condition", {"value": condition}, schema=BOOL)
-        # Earlier releases left such a condition to the engine, and had no step for it. The new step
-        # must not change the IDs of the existing ones.
+        # Stored runs know their steps by ID, so this rule must not change.
         node.is_named_last = is_computable(condition, exact=False)
         self._tested[condition] = Output(node)
         return Output(node)

@@ -16,7 +16,7 @@ import contextlib
 import importlib
 import json
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from typing import Any
 
 from tutti._values import formats, records
@@ -71,7 +71,7 @@ class Codec:
     - `keeps_types` says that a number or string in a record keeps its type if it equals its
       conversion, as 70 does for a `float`.
     - `allows_any_fields` says that a record travels as it is if a field cannot be converted.
-    - `names_paths` returns True if a Path should travel without the content of its file.
+    - `names_paths` says that a Path travels without the content of its file.
 
     `stored_paths`, `losses` and `conversion` collect what the encoder reports.
     """
@@ -86,7 +86,7 @@ class Codec:
         keeps_fields: bool = False,
         keeps_types: bool = False,
         allows_any_fields: bool = False,
-        names_paths: Callable[[], bool] = lambda: False,
+        names_paths: bool = False,
         secrets: Secrets | None = None,
     ) -> None:
         self._names_paths = names_paths

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import contextlib
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from tutti._values import formats, project_directory, records
@@ -71,7 +71,7 @@ class Encoder:
         self.losses: list[str] = []
         self.conversion = ""
         # Returns True if the reader has the same files, so that a Path needs only its name.
-        self.names_paths: Callable[[], bool] = lambda: False
+        self.names_paths = False
         self.zones: set[str] = set()
         self._packer = packer
         self._for_steps = for_steps
@@ -374,7 +374,7 @@ class Encoder:
         ):
             if (
                 packer is None
-                or self.names_paths()
+                or self.names_paths
                 or project_directory.outlives_step(value)
                 or (ProjectCopy.current and not os.path.lexists(value))
             ):

@@ -27,8 +27,8 @@ _named: dict[str, Any] = {}
 
 
 def _is_package(directory: str) -> bool:
-    """A directory that selects edition 2 is the root of a project, even with an `__init__.py`. So
-    is the one in which steps run in place.
+    """A directory with a project file or `[tool.tutti]` is the root of a project, even with an
+    `__init__.py`. So is the one in which steps run in place.
     """
     push = project_directory.push
     if not os.path.isfile(os.path.join(directory, "__init__.py")) or (
@@ -39,14 +39,12 @@ def _is_package(directory: str) -> bool:
         contextlib.suppress(OSError),
         open(os.path.join(directory, "pyproject.toml"), "rb") as file,
     ):
-        if re.search(rb"\btool\.tutti\W+edition\W+2\b", re.sub(rb"#.*", b"", file.read())):
+        if re.search(rb"\btool\.tutti[] .]", re.sub(rb"#.*", b"", file.read())):
             return False
-    if os.path.isfile(path := os.path.join(directory, "tutti.yaml")):
-        import pathlib
+    if os.path.isfile(os.path.join(directory, "tutti.yaml")):
+        from tutti._project.layout import has_project_file
 
-        from tutti._project.project_file import read_project
-
-        return read_project(pathlib.Path(path)).edition != 2
+        return not has_project_file(directory)
     return True
 
 

@@ -19,7 +19,7 @@ KEEP_STATE_HINT = (
     "docs/guide/python.md#keep-state-between-runs"
 )
 # With this file in a bundle without a lock, a node activates the virtual environment that it was
-# started in. Only edition 2 has it.
+# started in.
 ACTIVE_ENVIRONMENT_FILE = ".tutti/active-environment"
 
 

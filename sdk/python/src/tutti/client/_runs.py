@@ -58,15 +58,6 @@ def _plain_schema(params: Mapping[str, Any]) -> Schema:
     return STR if isinstance(params.get("value"), str) else ANY
 
 
-def _declared_schema(workflow: Workflow[..., Any]) -> Schema:
-    from tutti._project.editions import edition_for_call
-
-    return result_schema(
-        workflow.function,
-        edition_for_call(workflow.function, workflow.settings.get("edition")).hints_results,
-    )
-
-
 class RunOperations:
     def __init__(
         self,
@@ -129,7 +120,11 @@ class RunOperations:
         self.show_warnings((yield from self.get("progress")))
         if status != "SUCCEEDED":
             raise (yield from self.failure(status))
-        schema = None if isinstance(self.workflow, str) else _declared_schema(self.workflow)
+        schema = (
+            None
+            if isinstance(self.workflow, str)
+            else result_schema(self.workflow.function, is_hint=True)
+        )
         if schema == NONE:
             return {}, NONE
         try:

@@ -45,19 +45,18 @@ def _store(api: Api, entry: Exported) -> Operation[tuple[str, int]]:
 
 
 def _warn_if_not_personal(workflow: Workflow[..., Any], trial_id: str) -> None:
-    """The server knows the edition of a project only from production."""
-    from tutti._project.editions import source_file
+    """The server knows a project only from its deployment."""
     from tutti._project.layout import find_project
+    from tutti._project.settings import source_file
 
     source = source_file(workflow.function)
     if (
         source
         and not trial_id.startswith("env--")
         and (project := find_project(os.path.dirname(source)))
-        and project.edition != 1
     ):
         notify(
-            f"warning: this trial has production's values, because {project.name} is not deployed with edition 2; use `tutti run FILE`"
+            f"warning: this trial has production's values, because the server has no personal environment for {project.name}; use `tutti run FILE`"
         )
     if (
         source

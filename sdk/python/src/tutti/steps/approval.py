@@ -99,6 +99,5 @@ def approval(
         params={"approval": settings},
         outputs=inputs,
         options=step_options,
-        ordered=True,
         notify=notify if isinstance(notify, Sequence) else [notify],
     )

@@ -106,8 +106,8 @@ def copy(
         null_values: The values that mean NULL, by column.
         newest: For "merge": the column whose greatest value wins among rows with the same key.
         delete_missing: For "merge" into a table: delete the rows that the source no longer has. Default: they stay.
-        evolve: Give a table new columns and wider types when the rows need them. Default: true in edition 2.
-        bulk: Load a warehouse through a staging table, and not row by row. Default: true in edition 2.
+        evolve: Give a table new columns and wider types when the rows need them. Default: true.
+        bulk: Load a warehouse through a staging table, and not row by row. Default: true.
         partitions: The column of each partition parameter, such as {"day": "sold_on"}, or {} for none. The step announces the values that it changes.
         partition_timezone: The time zone in which a timestamp with a UTC offset belongs to a partition.
         only_changed: Announce only the partitions whose rows differ after the load.
@@ -146,6 +146,4 @@ def copy(
     # An empty map says that the table has no partitions.
     switches |= {} if partitions is None else {"partitions": dict(partitions)}
     params = {"copy": {name: value for name, value in settings.items() if value} | switches}
-    return _CopyJob(
-        type="Copy", name="copy", params=params, outputs=CopyResult, options=options, ordered=True
-    )
+    return _CopyJob(type="Copy", name="copy", params=params, outputs=CopyResult, options=options)

@@ -82,5 +82,4 @@ def dbt(project: str | os.PathLike[str], **options: Unpack[DbtOptions]) -> Job[D
         outputs=DbtResult,
         options=step_options,
         bundle=isinstance(directory, ProjectFile),
-        ordered=True,
     )

@@ -97,5 +97,4 @@ def template(
         outputs=outputs,
         options=options,
         fields={"sub_type": name, "sub_type_version": version},
-        ordered=True,
     )

@@ -43,6 +43,4 @@ def http(
         "http": {name: value for name, value in request.items() if value is not None},
         "state_expr": state_expr,
     }
-    return Job(
-        type="Http", name="http", params=params, outputs=HttpResponse, options=options, ordered=True
-    )
+    return Job(type="Http", name="http", params=params, outputs=HttpResponse, options=options)

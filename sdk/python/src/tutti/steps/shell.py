@@ -31,7 +31,7 @@ def shell(
     Args:
         script: The script. `$` needs no escaping. It reports outputs by writing JSON to the file $TUTTI_OUTPUT.
         outputs: A dataclass, NamedTuple or TypedDict whose fields are the step's outputs. Default: the call returns None.
-        bundle: Start in a copy of the project. Default: in an empty directory. In edition 2, both get the files of earlier Python steps.
+        bundle: Start in a copy of the project. Default: in an empty directory. Both get the files of earlier Python steps.
         options: Those of `tutti.step`, such as `retries` and `timeout`.
     """
     return Job(

@@ -96,5 +96,4 @@ def spark(
         outputs=outputs,
         options=step_options,
         bundle=isinstance(settings.get("app"), ProjectFile),
-        ordered=True,
     )

@@ -128,5 +128,4 @@ def sql(
         params={"sql": settings},
         outputs=row or columns,
         options=step_options,
-        ordered=True,
     )

@@ -1,4 +1,4 @@
-"""Ordering, observation and the fallback must not break what a release ran, or hide a mistake that it reported."""
+"""Unusual but valid code, which tracing and the checks of a step must not break."""
 
 import json
 import os
@@ -9,7 +9,6 @@ import pytest
 from harness import BIN
 
 import tutti
-from tutti._api import location
 from tutti._runtime import invocation, run_warnings
 from tutti.errors import DefinitionWarning
 
@@ -22,67 +21,6 @@ def steps_of(workflow):
         for entry in workflow.definition()["workflow"]["steps"]
         for step in entry.values()
     }
-
-
-@pytest.mark.parametrize(
-    ("first", "is_ordered"),
-    [
-        ("@tutti.step\ndef first() -> int: raise KeyError", True),
-        ("class NoData(tutti.Skip): pass\n@tutti.step\ndef first() -> int: raise NoData", False),
-        ("from tutti import Skip as NoData\n@tutti.step\ndef first() -> int: raise NoData", False),
-        ("@tutti.worker('Load')\ndef first() -> int: ...", False),
-        ("@tutti.step\ndef first() -> int:\n    import late\n    return late.check()", False),
-        (
-            "import typing\nclass Out(typing.TypedDict): n: int\nfirst = tutti.shell('./export.sh', outputs=Out).named('first')",
-            False,
-        ),
-    ],
-)
-def test_a_skip_does_not_reach_an_unrelated_call(project, first, is_ordered):
-    steps = steps_of(
-        project(
-            f"{ONE}{first}\ndef main() -> None:\n    first()\n    one()",
-            {"late.py": "import tutti\ndef check(): raise tutti.Skip"},
-        )
-    )
-    assert ("one" in steps["first"].get("transition", {}).get("successors", ())) == is_ordered
-
-
-@pytest.mark.parametrize(
-    ("top", "late"),
-    [
-        ("import sensors_lib", "sensors_lib.check()"),
-        ("from sensors_lib import check", "check()"),
-        ("", "import sensors_lib.checks as checks; checks.check()"),
-    ],
-)
-def test_the_skip_of_a_library_does_not_reach_an_unrelated_call(
-    project, tmp_path, monkeypatch, top, late
-):
-    (library := tmp_path / "site/sensors_lib").mkdir(parents=True)
-    (library / "__init__.py").write_text("from .checks import check")
-    (library / "checks.py").write_text("from tutti import Skip\ndef check(): raise Skip")
-    monkeypatch.syspath_prepend(library.parent)
-    monkeypatch.setattr(location, "_LIBRARIES", (*location._LIBRARIES, f"{library.parent}/"))
-    steps = steps_of(
-        project(
-            f"{top}\n{ONE}@tutti.step\ndef first() -> int: {late}\ndef main() -> None:\n    first()\n    one()"
-        )
-    )
-    for name in ("sensors_lib", "sensors_lib.checks"):
-        sys.modules.pop(name, None)
-    assert "transition" not in steps["first"]
-
-
-def test_an_unforeseen_skip_has_a_warning(node, project):
-    run = node.start(
-        project(
-            ONE
-            + "@tutti.step\ndef first() -> int: raise eval('tutti.Sk' + 'ip')\ndef main() -> None:\n    first()\n    one()"
-        )
-    )
-    run.wait()
-    assert [warning["reason"] for warning in run.warnings()] == ["call_order"]
 
 
 @pytest.mark.parametrize(
@@ -134,9 +72,9 @@ def test_a_variable_that_names_production_selects_no_environment(node, project, 
     assert (done.returncode, "runs as a trial" in done.stderr) == (0, True), done.stderr
 
 
-@pytest.mark.parametrize(("edition", "factor", "code"), [(1, 1.5, 0), (2, 1.5, 4), (2, 2, 0)])
-def test_warnings_fail_a_strict_validation_only_in_edition_2(tmp_path, edition, factor, code):
-    (tmp_path / "tutti.yaml").write_text(f"project: {{name: shop, edition: {edition}}}")
+@pytest.mark.parametrize(("factor", "code"), [(1.5, 4), (2, 0)])
+def test_warnings_fail_a_strict_validation(tmp_path, factor, code):
+    (tmp_path / "tutti.yaml").write_text("project: {name: shop}")
     (tmp_path / "flow.py").write_text(
         f"import tutti\n{ONE}@tutti.workflow(id='shop.flow')\ndef main(): one.options(backoff_factor={factor})()"
     )
