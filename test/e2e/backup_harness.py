@@ -20,7 +20,7 @@ def back_up(node, place, *words):
 def restore(place, folder, *words):
     """Returns the folder, in which a node can then start."""
     folder.mkdir(exist_ok=True)
-    offline(folder, "restore", "--from", place, "--data", folder / "data", *words)
+    offline(folder, "admin", "restore", "--from", place, "--data", folder / "data", *words)
     return folder
 
 

@@ -138,7 +138,7 @@ def kill_two_of_five(scene: Scene) -> None:
     cluster.wait_until_balanced()
     scene.start_process()
     query = "select voters from shards where shard = (select shard from workflows)"
-    voters = json.loads(cluster[0].tutti("shell", "-e", query).stdout)[0]["voters"]
+    voters = json.loads(cluster[0].tutti("admin", "shell", "-e", query).stdout)[0]["voters"]
     victims = [int(voter) - 1 for voter in voters.split(",")][-2:]
     for victim in victims:
         cluster[victim].stop(signal.SIGKILL)

@@ -96,7 +96,7 @@ def test_a_restore_that_outlasts_the_timeouts_fires_none_of_them(
         lambda: attempt_statuses(old, load.name) == attempt_statuses(old, gate.name) == ["RUNNING"]
     )
     back_up(old, tmp_path / "backups")
-    old.tutti("reject", gate.name, 1, "a")
+    old.tutti("step", "reject", gate.name, 1, "a")
     (tmp_path / "restored").touch()
     old.stop(signal.SIGKILL)
     time.sleep(35)
@@ -107,7 +107,7 @@ def test_a_restore_that_outlasts_the_timeouts_fires_none_of_them(
     node.tutti("cluster", "resume")
     load.succeeded()
     assert attempt_statuses(node, load.name) == ["PLATFORM_FAILED", "SUCCEEDED"]
-    node.tutti("reject", gate.name, 1, "a")
+    node.tutti("step", "reject", gate.name, 1, "a")
     assert (gate.wait(), lines_of(tmp_path / "marks")) == ("FAILED", [])
 
 

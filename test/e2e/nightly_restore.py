@@ -94,7 +94,9 @@ def test_loops_subworkflows_signals_and_approvals_continue_in_a_new_cluster(
         if folder.name == "node1" and method == "restore":
             restore(tmp_path / "backups", folder)
         elif folder.name == "node1":
-            runs = offline(folder, "recover", "--from", old[2].data, "--data", "data")["runs"]
+            runs = offline(folder, "admin", "recover", "--from", old[2].data, "--data", "data")[
+                "runs"
+            ]
             assert {(run["workflow_id"], run["finding"]) for run in runs} == {
                 ("parent", "in_progress"),
                 ("child", "in_progress"),
@@ -105,8 +107,8 @@ def test_loops_subworkflows_signals_and_approvals_continue_in_a_new_cluster(
     start_executor(list(new), token)
     assert new[2].call("POST", "/signals", {"name": "landed", "params": {"day": 1}}).status == 412
     new[2].tutti("cluster", "resume")
-    new[1].tutti("signal", "landed", "-p", "day=1")
-    new[1].tutti("approve", "parent", 1, "sign")
+    new[1].tutti("signal", "send", "landed", "-p", "day=1")
+    new[1].tutti("step", "approve", "parent", 1, "sign")
     assert final_status(new[0], "parent", 1) == "SUCCEEDED"
     assert final_status(new[0], "downstream", 1) == "SUCCEEDED"
     for instance in (1, 2, 3):
@@ -118,7 +120,10 @@ def test_loops_subworkflows_signals_and_approvals_continue_in_a_new_cluster(
         )
     assert new[0].call("GET", "/workflows/child/instances/4/runs/1").status == 404
     assert (
-        json.loads(eventually(lambda: new[0].tutti("verify", code=None).stdout))["replicas"] == 12
+        json.loads(eventually(lambda: new[0].tutti("admin", "verify", code=None).stdout))[
+            "replicas"
+        ]
+        == 12
     )
 
 
@@ -175,6 +180,6 @@ def test_verify_names_the_replica_that_differs(start_cluster):
     cluster.wait_until_whole()
     cluster.wait_until_balanced()
     for node in cluster:
-        done = node.tutti("verify", code=4)
+        done = node.tutti("admin", "verify", code=4)
         assert "shard 1: its replicas differ: node 1 and 2 versus node 3" in done.stderr
         assert "shard 0" not in done.stderr

@@ -23,7 +23,7 @@ def test_an_example_prints_the_same_after_a_conversion(node, name):
         (Path(__file__).parents[1] / "fixtures" / "maestro_format" / f"{name}.yaml").read_text()
     )
     node.tutti("run", path, "-p", "RUN_TS=1767268800000")
-    node.tutti("convert", "--to", "strict", "--write", path)
+    node.tutti("workflow", "convert", "--to", "strict", "--write", path)
     node.tutti("run", path, "-p", "RUN_TS=1767268800000")
     before, after = (
         sorted(node.tutti("logs", name, instance, "-o", "text").stdout.splitlines())
@@ -31,7 +31,7 @@ def test_an_example_prints_the_same_after_a_conversion(node, name):
     )
     assert before
     assert after == before
-    node.tutti("pause", name)
+    node.tutti("workflow", "pause", name)
 
 
 @pytest.mark.parametrize(

@@ -23,14 +23,14 @@ def test_usages_and_lineage_list_all_consumers(node):
     node.push(
         "workflow: {id: producer, owner: ana, jobs: [job: {id: a, type: noop, announce: {orders: {day: 1}}}]}"
     )
-    usages = json.loads(node.tutti("usages", "signal", "orders").stdout)
+    usages = json.loads(node.tutti("signal", "usages", "orders").stdout)
     assert ([usage["workflow_id"] for usage in usages["elements"]], usages["incomplete"]) == (
         [*names, "producer"],
         False,
     )
-    assert "--all" in node.tutti("lineage", "orders", "-o", "text").stdout
+    assert "--all" in node.tutti("signal", "lineage", "orders", "-o", "text").stdout
     for focus, depth in (("orders", 1), ("producer", 2)):
-        lineage = json.loads(node.tutti("lineage", focus, "--all").stdout)
+        lineage = json.loads(node.tutti("signal", "lineage", focus, "--all").stdout)
         assert sorted((one["name"], one["depth"]) for one in lineage["affected"]) == [
             (name, depth) for name in names
         ]

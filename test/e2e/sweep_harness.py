@@ -46,9 +46,9 @@ def check_sweeps(start_node, size, failures):
     seconds = 60 + size // 10
     node = start_node()
     push_hourly(node, failures)
-    node.tutti("pause", "hourly")
+    node.tutti("workflow", "pause", "hourly")
     assert tutti(node, "backfill", "hourly", *hours(size))["started"] == size
-    node.tutti("resume", "hourly")
+    node.tutti("workflow", "resume", "hourly")
     eventually(lambda: newest(node)["counts"]["failed"] >= failures // 2, seconds)
     print("backfill before the kill:", newest(node)["counts"])
     node.stop(signal.SIGKILL)

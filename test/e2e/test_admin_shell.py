@@ -61,8 +61,13 @@ def node(tmp_path_factory):
 
 def test_the_socket_is_private_and_the_api_reaches_the_same_node(node):
     assert stat.filemode((node.data / "admin.sock").stat().st_mode) == "srw-------"
-    assert json.loads(node.tutti("shell", "n1", "-e", "config").stdout) == ask(node, "config")
-    assert "admin.sock" in node.tutti("shell", "--data", node.folder, "-e", "status", code=3).stderr
+    assert json.loads(node.tutti("admin", "shell", "n1", "-e", "config").stdout) == ask(
+        node, "config"
+    )
+    assert (
+        "admin.sock"
+        in node.tutti("admin", "shell", "--data", node.folder, "-e", "status", code=3).stderr
+    )
 
 
 def test_actors_are_listed_by_type_and_age_and_each_has_a_state(node):

@@ -20,7 +20,7 @@ def leaders(node):
 
 
 def test_any_node_is_reached_through_any_other(cluster):
-    assert json.loads(cluster[1].tutti("shell", 3, "-e", "status").stdout)["node"] == 3
+    assert json.loads(cluster[1].tutti("admin", "shell", 3, "-e", "status").stdout)["node"] == 3
     lines = shell(cluster[2], script="status\nattach n1\nstatus\n").stdout.splitlines()
     assert [json.loads(x)["node"] for x in lines] == [3, 1]
     assert "no node 9" in refusal(cluster[0], "status", 9)

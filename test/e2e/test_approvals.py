@@ -114,7 +114,7 @@ def test_inputs_are_checked_and_become_outputs(node):
     assert [item["kind"] for item in node.get("/attention?workflow=inputs")["elements"]] == [
         "approval"
     ]
-    assert "region" in node.tutti("approvals", "inputs", "-o", "text").stdout
+    assert "region" in node.tutti("step", "approvals", "inputs", "-o", "text").stdout
     for given, name in [
         ({}, "region"),
         ({"region": "mars"}, "region"),
@@ -127,6 +127,7 @@ def test_inputs_are_checked_and_become_outputs(node):
         assert (response.status, name in response.json["message"]) == (400, True), response.body
     assert answer(node, approval, values={"region": "eu"}, step_attempt_id=2).status == 409
     node.tutti(
+        "step",
         "approve",
         "inputs",
         "latest",
@@ -259,7 +260,7 @@ def test_each_iteration_asks_and_notifies(node):
         == approvals
     )
     assert "waiting for approval" in str(node.get("/workflows/regions/instances/1/runs/1/why"))
-    node.tutti("approve", "regions/1/each[region=eu]/ship")
+    node.tutti("step", "approve", "regions/1/each[region=eu]/ship")
     answer(node, approvals[1]).require_success()
     assert result(node, "regions") == "SUCCEEDED"
     assert len(seen) == 2
@@ -343,7 +344,7 @@ def test_roles_decide_who_answers_and_the_audit_log_records_it(tmp_path):
         ).require_success()
         assert (result(node, "r.listed"), marker.exists()) == ("FAILED", False)
         (entry,) = eventually(
-            lambda: node.tutti("audit", "--export", "--by", "me").stdout
+            lambda: node.tutti("admin", "audit", "--export", "--by", "me").stdout
         ).splitlines()
         assert all(part in entry for part in ("actions/approve", "fine", "touch"))
     finally:
@@ -379,11 +380,11 @@ def test_the_starter_is_excluded_and_an_answer_applies_to_the_request_that_was_s
         lambda: node.tutti("restart", "bound", 1, "-p", "version=v2", code=None).returncode == 0
     )
     assert waiting(node, "bound")[0]["prompt"] == "Ship v2?"
-    shown = node.tutti("approvals", "bound/1/ship", "-o", "text").stdout
+    shown = node.tutti("step", "approvals", "bound/1/ship", "-o", "text").stdout
     assert all(
         part in shown for part in ('version="v2"', "quote SUCCEEDED; outputs: total=7", "--run 2")
     ), shown
-    assert node.tutti("reject", "bound", 1, "ship", "--run", "first", code=2)
+    assert node.tutti("step", "reject", "bound", 1, "ship", "--run", "first", code=2)
 
     def approve(query):
         return node.call(

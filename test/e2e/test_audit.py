@@ -17,7 +17,9 @@ def node(tmp_path_factory):
 
 
 def export(node, *flags):
-    return [json.loads(x) for x in node.tutti("audit", "--export", *flags).stdout.splitlines()]
+    return [
+        json.loads(x) for x in node.tutti("admin", "audit", "--export", *flags).stdout.splitlines()
+    ]
 
 
 def test_an_entry_says_who_changed_what_from_where_with_which_right(node):
@@ -41,7 +43,7 @@ def test_an_entry_says_who_changed_what_from_where_with_which_right(node):
     assert f"id={start['credential']}" in export(node, "--match", "user=bob")[0]["detail"]
     assert (
         "role=edit scope=namespace:bob."
-        in node.tutti("audit", "--match", "/grants", "-o", "text").stdout
+        in node.tutti("admin", "audit", "--match", "/grants", "-o", "text").stdout
     )
 
 
@@ -49,7 +51,7 @@ def test_shell_acts_and_strangers_are_recorded_but_not_polls_or_values(node):
     token = node.token("cleo")
     last = export(node)[-1]["id"]
     node.ok("POST", "/workers/enrich/poll", {"worker": "w"})
-    node.tutti("shell", "--data", node.data, "-e", "log-level info --yes")
+    node.tutti("admin", "shell", "--data", node.data, "-e", "log-level info --yes")
     set_secret(node, "db/password", "hunter2")
     node.call("PUT", "/secrets?name=x&value=hunter2", {"name": "hunter2"})
     node.call("GET", "/workflows", headers=bearer("hunter2") | {"user": "ana"})
@@ -107,7 +109,7 @@ def test_a_flood_of_refusals_is_counted_and_pages_miss_nothing(node):
     assert ids == list(range(entries[-1]["id"], 0, -1))
     middle = entries[50]["time"]
     assert export(node, "--since", middle) == [x for x in export(node) if x["time"] >= middle]
-    assert "outcome" in node.tutti("audit", "--outcome", "good", code=4).stderr
+    assert "outcome" in node.tutti("admin", "audit", "--outcome", "good", code=4).stderr
 
 
 def test_an_open_node_records_only_administration_and_gives_no_token(start_node):

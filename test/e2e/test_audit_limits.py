@@ -22,7 +22,8 @@ def node(tmp_path):
 
 def export(node, *flags):
     return [
-        json.loads(line) for line in node.tutti("audit", "--export", *flags).stdout.splitlines()
+        json.loads(line)
+        for line in node.tutti("admin", "audit", "--export", *flags).stdout.splitlines()
     ]
 
 

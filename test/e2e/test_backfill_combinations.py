@@ -131,7 +131,7 @@ def test_a_backfill_by_days_keeps_its_intervals_in_a_resume(node):
         since="$DATA_INTERVAL_START",
         schedule={"cron": "0 0 6 * * ? 2023,2024,2099", "params": {"n": 1}},
     )
-    node.tutti("pause", "days")
+    node.tutti("workflow", "pause", "days")
     node.tutti("backfill", "days", "--from", "2024-01-01", "--to", "2024-01-01", "--daily")
     node.tutti("backfill", "days", "--stop", 1)
     eventually(lambda: node.get("/workflows/days/backfills/1")["status"] == "STOPPED")
@@ -141,7 +141,7 @@ def test_a_backfill_by_days_keeps_its_intervals_in_a_resume(node):
         since="$DATA_INTERVAL_START",
         schedule={"cron": "0 0 6 1 * ? 2023,2024,2099", "params": {"n": 1}},
     )
-    node.tutti("resume", "days")
+    node.tutti("workflow", "resume", "days")
     node.tutti("backfill", "days", "--resume", 1, "--wait")
     assert (
         node.get("/workflows/days/instances/2")["params"]["since"]["evaluated_result"]

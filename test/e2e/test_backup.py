@@ -55,12 +55,12 @@ def test_a_restored_node_has_runs_and_blobs_and_works_after_it_is_resumed(
     (item,) = node.get("/attention?workflow=orders")["elements"]
     assert (item["kind"], item["command"]) == ("cluster_paused", "tutti cluster resume")
     assert "next: tutti cluster resume" in " ".join(
-        node.tutti("attention", "-o", "text").stdout.split()
+        node.tutti("status", "-o", "text").stdout.split()
     )
-    assert "paused (cluster)" in node.tutti("doctor", "-o", "text", code=1).stdout
+    assert "paused (cluster)" in node.tutti("admin", "doctor", "-o", "text", code=1).stdout
     assert json.loads(node.tutti("cluster", "resume").stdout) == {"was_paused": True}
     assert node.get("/attention")["elements"] == []
-    assert "paused" not in node.tutti("doctor", "-o", "text", code=None).stdout
+    assert "paused" not in node.tutti("admin", "doctor", "-o", "text", code=None).stdout
     assert run_instance(node, "orders").endswith("/2")
     assert node.ok("POST", "/cluster/resume") == {"was_paused": False}
 
@@ -74,12 +74,14 @@ def test_a_later_backup_adds_only_new_data_and_at_selects_the_earlier_one(
     assert later["written_bytes"] < len(VALUE) // 10 < saved.backup["written_bytes"]
     listed = json.loads(saved.node.tutti("backup", "list", "--from", place).stdout)["elements"]
     assert listed == [later, saved.backup]
-    assert offline(tmp_path, "verify", place)["backups"] == 2
+    assert offline(tmp_path, "admin", "verify", place)["backups"] == 2
     assert (
-        offline(tmp_path, "verify", place, "--at", saved.backup["name"])["name"]
+        offline(tmp_path, "admin", "verify", place, "--at", saved.backup["name"])["name"]
         == saved.backup["name"]
     )
-    assert saved.backup["name"] in offline(tmp_path, "verify", place, "--at", "2001-01-01", code=4)
+    assert saved.backup["name"] in offline(
+        tmp_path, "admin", "verify", place, "--at", "2001-01-01", code=4
+    )
     node = start_node(folder=restore(place, tmp_path / "node", "--at", later["time"] - 1))
     assert final_status(node, "orders", 1) == "SUCCEEDED"
     assert node.call("GET", "/workflows/later/versions/latest").status == 404
@@ -93,14 +95,14 @@ def test_at_warns_that_the_listed_time_of_a_backup_selects_the_one_before(
 ):
     place, name = shutil.copytree(saved.place, tmp_path / "backups"), "20990101T030007.001Z-1"
     (place / "manifests" / name).touch()
-    done = tutti_at(tmp_path, "verify", place, "--at", at)
+    done = tutti_at(tmp_path, "admin", "verify", place, "--at", at)
     assert (json.loads(done.stdout)["name"], name in done.stderr) == (saved.backup["name"], warns)
 
 
 def test_a_restore_expires_only_the_cursors_that_are_newer_than_the_backup(start_node, tmp_path):
     def cursor_after(*names):
         for name in names:
-            node.tutti("signal", name)
+            node.tutti("signal", "send", name)
         return node.get("/changes?signals=true")["cursor"]
 
     def read(cursor):
@@ -112,7 +114,7 @@ def test_a_restore_expires_only_the_cursors_that_are_newer_than_the_backup(start
     lost = [cursor_after("lost")]
     for folder in (tmp_path / "first", tmp_path / "second"):
         restore(tmp_path / "backups", folder)
-        offline(folder, "verify", folder / "data")
+        offline(folder, "admin", "verify", folder / "data")
         node = start_node(folder=folder)
         node.tutti("cluster", "resume")
         latest = cursor_after("a", "b")
@@ -151,20 +153,22 @@ def test_a_damaged_backup_is_rejected_with_the_name_of_the_file(saved, tmp_path,
     victim = files_in(place / directory)[-1]
     DAMAGE[damage](victim)
     named = victim.parent if (directory, damage) == ("manifests", "deleted") else victim
-    assert str(named) in offline(tmp_path, "verify", place, code=4)
-    assert str(named) in offline(tmp_path, "restore", "--from", place, "--data", "data", code=4)
+    assert str(named) in offline(tmp_path, "admin", "verify", place, code=4)
+    assert str(named) in offline(
+        tmp_path, "admin", "restore", "--from", place, "--data", "data", code=4
+    )
     assert not files_in(tmp_path / "data")
 
 
 def test_backups_are_listed_without_a_server_even_if_one_is_damaged(saved, tmp_path):
     manifests = shutil.copytree(saved.place / "manifests", tmp_path / "copy/manifests")
     (manifests / saved.backup["name"]).write_text("")
-    listed = offline(tmp_path, "restore", "--from", "copy", "--list")["elements"]
+    listed = offline(tmp_path, "admin", "restore", "--from", "copy", "--list")["elements"]
     assert [backup["name"] for backup in listed] == [
         path.name for path in reversed(files_in(manifests))
     ]
     assert "takes no --data" in offline(
-        tmp_path, "restore", "--from", "copy", "--list", "--data", "data", code=2
+        tmp_path, "admin", "restore", "--from", "copy", "--list", "--data", "data", code=2
     )
 
 
@@ -173,13 +177,13 @@ def test_a_new_backup_does_not_reuse_a_damaged_file(saved, tmp_path):
     for path in files_in(place / "sets/1/rows"):
         flip_a_bit(path)
     name = back_up(saved.node, place)["name"]
-    assert offline(tmp_path, "verify", place, "--at", name)["blobs"] == 1
+    assert offline(tmp_path, "admin", "verify", place, "--at", name)["blobs"] == 1
 
 
 def test_a_restore_does_not_touch_a_directory_with_files(saved, tmp_path):
     (tmp_path / "notes").write_text("keep")
     assert "not empty" in offline(
-        tmp_path, "restore", "--from", saved.place, "--data", tmp_path, code=4
+        tmp_path, "admin", "restore", "--from", saved.place, "--data", tmp_path, code=4
     )
     assert [path.name for path in tmp_path.iterdir()] == ["notes"]
 
@@ -247,14 +251,14 @@ def test_a_node_warns_of_settings_that_endanger_backups(start_node, tmp_path, mo
 
 
 def test_verify_finds_damage_in_a_data_directory(saved, tmp_path):
-    assert "stop the node" in offline(tmp_path, "verify", saved.node.data, code=4)
+    assert "stop the node" in offline(tmp_path, "admin", "verify", saved.node.data, code=4)
     data = restore(saved.place, tmp_path) / "data"
-    assert offline(tmp_path, "verify", data)["rows"] > 0
+    assert offline(tmp_path, "admin", "verify", data)["rows"] > 0
     for pattern in (f"blobs/*/*/{saved.blob}", "store/*.sst"):
         victim = max(data.glob(pattern), key=lambda path: path.stat().st_size)
         intact = victim.read_bytes()
         victim.write_bytes(intact[:100] + bytes(64) + intact[164:])
-        assert victim.name in offline(tmp_path, "verify", data, code=4)
+        assert victim.name in offline(tmp_path, "admin", "verify", data, code=4)
         victim.write_bytes(intact)
 
 
@@ -281,7 +285,7 @@ def test_authentication_and_secrets_survive_but_the_key_is_not_in_the_backup(tmp
     finally:
         original.stop()
     folder = tmp_path / "restored"
-    summary = offline(tmp_path, "restore", "--from", "backups", "--data", folder / "data")
+    summary = offline(tmp_path, "admin", "restore", "--from", "backups", "--data", folder / "data")
     assert summary["needs_secret_key"]
     assert not (folder / "data/secret.key").exists()
     node = Node(folder)
@@ -325,14 +329,14 @@ def test_continuous_backup_continues_in_the_same_location_after_a_restore(start_
     backup_after(node, now_ms())
     node.stop()
 
-    assert offline(tmp_path, "verify", place)["blobs"] == 1
+    assert offline(tmp_path, "admin", "verify", place)["blobs"] == 1
     node = start_node(folder=restore(place, tmp_path / "third"))
     assert final_status(node, "kept", 2) == "SUCCEEDED"
     assert node.call("GET", "/workflows/dropped/versions/latest").status == 404
 
     parent = files_in(place / "manifests")[0]
     parent.unlink()
-    assert str(parent) in offline(tmp_path, "verify", place, code=4)
+    assert str(parent) in offline(tmp_path, "admin", "verify", place, code=4)
 
 
 def test_retention_deletes_old_sets_and_keeps_a_complete_backup(start_node, tmp_path):
@@ -344,7 +348,7 @@ def test_retention_deletes_old_sets_and_keeps_a_complete_backup(start_node, tmp_
     newest = max(int(path.name) for path in (tmp_path / "sets").iterdir())
     eventually(lambda: min(int(path.name) for path in (tmp_path / "sets").iterdir()) > newest)
     node.stop()
-    assert offline(tmp_path, "verify", tmp_path)["blobs"] == 1
+    assert offline(tmp_path, "admin", "verify", tmp_path)["blobs"] == 1
 
 
 def test_backups_and_blobs_in_s3(minio, start_node, tmp_path):
@@ -367,7 +371,7 @@ def test_backups_and_blobs_in_s3(minio, start_node, tmp_path):
     )
     victim = [key for key in minio.keys("tutti", "saved/sets/") if "/rows/" in key][-1]
     minio.request("DELETE", f"tutti/{victim}")
-    assert victim in offline(tmp_path, "verify", "s3://tutti/saved", *access, code=4)
+    assert victim in offline(tmp_path, "admin", "verify", "s3://tutti/saved", *access, code=4)
 
 
 def test_the_preview_of_a_resume_lists_a_step_in_its_backoff(start_node, tmp_path):

@@ -28,11 +28,13 @@ def test_a_backup_without_a_blob_fails_but_can_be_restored(start_node, tmp_path,
     assert "lacks 1 blob" in node.tutti("backup", "--to", place, code=4).stderr
     assert "lacks 1 blob" in node.tutti("backup", "status", "-o", "text").stdout
     assert "lacks 1 blob" in node.tutti("backup", "list", "--from", place, "-o", "text").stdout
-    assert f"orders/1/{file.name}" in offline(tmp_path, "verify", place, code=4)
-    assert offline(tmp_path, "restore", "--from", place, "--data", "data")["lost_blobs"] == 1
+    assert f"orders/1/{file.name}" in offline(tmp_path, "admin", "verify", place, code=4)
+    assert (
+        offline(tmp_path, "admin", "restore", "--from", place, "--data", "data")["lost_blobs"] == 1
+    )
     file.write_bytes(VALUE)
     assert back_up(node, place)["lost_blobs"] == 0
-    assert offline(tmp_path, "verify", place)["blobs"] == 1
+    assert offline(tmp_path, "admin", "verify", place)["blobs"] == 1
 
 
 def test_retention_keeps_the_last_copy_of_a_lost_blob(start_node, tmp_path):
@@ -73,12 +75,12 @@ def test_continuous_backup_fails_until_the_blobs_are_restored_or_deleted(start_n
     assert metric(node, "tutti_backup_lost_blobs") == 2
     assert metric(node, "tutti_backup_failures_total") >= 2
     assert json.loads(node.tutti("backup", "list").stdout)["elements"][0]["lost_blobs"] == 2
-    assert "lacks 2 blobs" in offline(tmp_path, "verify", "backups", code=4)
+    assert "lacks 2 blobs" in offline(tmp_path, "admin", "verify", "backups", code=4)
     files[0].write_bytes(VALUE)
     delete_workflow(node, "deleted")
     eventually(lambda: "error" not in node.get("/backups/status")["continuous"], 120)
     assert metric(node, "tutti_backup_lost_blobs") == 0
-    summary = offline(tmp_path, "verify", "backups")
+    summary = offline(tmp_path, "admin", "verify", "backups")
     assert (summary["blobs"], summary["missing_blobs"]) == (1, 0)
 
 

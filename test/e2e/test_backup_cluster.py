@@ -52,7 +52,9 @@ def starts_in_background(node):
 
 def verified_replicas(node):
     """A replica that is being moved cannot be read, so the check is repeated."""
-    return json.loads(eventually(lambda: node.tutti("verify", code=None).stdout))["replicas"]
+    return json.loads(eventually(lambda: node.tutti("admin", "verify", code=None).stdout))[
+        "replicas"
+    ]
 
 
 def test_a_backup_under_load_restores_into_a_new_cluster(start_cluster, tmp_path):
@@ -119,21 +121,21 @@ def test_one_survivor_serves_again_and_lists_the_runs_in_progress(
         lambda: survivor.get("/workflows/waiting/instances/1/runs/1")["status"] == "IN_PROGRESS"
     )
     assert "stop the node" in offline(
-        tmp_path, "recover", "--from", survivor.data, "--data", "data", code=4
+        tmp_path, "admin", "recover", "--from", survivor.data, "--data", "data", code=4
     )
     cluster.stop()
     stop_time = time.time()
     # As if the directory had been copied later.
     for file in (survivor.data / "store").iterdir():
         os.utime(file, (stop_time + 3600,) * 2)
-    runs = offline(tmp_path, "recover", "--from", survivor.data, "--data", "data")["runs"]
+    runs = offline(tmp_path, "admin", "recover", "--from", survivor.data, "--data", "data")["runs"]
     assert {
         "workflow_id": "waiting",
         "instance_id": 1,
         "run_id": 1,
         "finding": "in_progress",
     } in runs
-    assert offline(tmp_path, "verify", "data")["rows"] > 0
+    assert offline(tmp_path, "admin", "verify", "data")["rows"] > 0
     node = start_node(folder=tmp_path)
     assert time.time() - stop_time <= node.get("/cluster/resume-plan")["downtime_ms"] / 1000 < 3600
     node.tutti("cluster", "resume")
@@ -150,17 +152,18 @@ def test_recovery_reconciles_workflows_and_runs_from_shards_of_different_ages(
     names = [f"flow{number}" for number in range(20)]
     for name in names:
         cluster[0].push(WAITING.replace("NAME", name))
-    cluster[0].tutti("shell", "--data", cluster[0].data, "-e", "snapshot earlier --yes")
+    cluster[0].tutti("admin", "shell", "--data", cluster[0].data, "-e", "snapshot earlier --yes")
     earlier = cluster[0].data / "snapshots/earlier"
     eventually(earlier.exists)
     runs = [f"/workflows/{name}/instances/{start(cluster[0], name)}/runs/1" for name in names * 2]
     eventually(lambda: all(cluster[0].get(run)["status"] == "IN_PROGRESS" for run in runs))
     cluster.stop()
     assert "no survivor has a replica" in offline(
-        tmp_path, "recover", "--from", cluster[2].data, "--data", "data", code=4
+        tmp_path, "admin", "recover", "--from", cluster[2].data, "--data", "data", code=4
     )
     report = offline(
         tmp_path,
+        "admin",
         "recover",
         "--from",
         earlier,

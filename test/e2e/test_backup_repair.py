@@ -33,7 +33,7 @@ def test_changed_files_are_replaced(start_node, tmp_path):
     assert (
         restore(place, tmp_path / "new") / "data/blobs/orders/1" / name
     ).read_bytes() == content(3000)
-    assert "is intact" in offline(tmp_path, "verify", place, code=4)
+    assert "is intact" in offline(tmp_path, "admin", "verify", place, code=4)
 
 
 def test_the_age_is_that_of_the_last_restorable_backup_until_the_repair(
@@ -58,6 +58,7 @@ def test_the_age_is_that_of_the_last_restorable_backup_until_the_repair(
         for backup in node.get("/backups")["elements"]:
             offline(
                 tmp_path,
+                "admin",
                 "verify",
                 "s3://tutti",
                 "--at",
@@ -68,4 +69,4 @@ def test_the_age_is_that_of_the_last_restorable_backup_until_the_repair(
 
         s3.rule = lambda _: None
         eventually(lambda: "error" not in state_of(node))
-        assert offline(tmp_path, "verify", "s3://tutti", *s3.access)["blobs"] == 1
+        assert offline(tmp_path, "admin", "verify", "s3://tutti", *s3.access)["blobs"] == 1

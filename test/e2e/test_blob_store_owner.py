@@ -56,7 +56,7 @@ def test_a_member_with_a_mistyped_store_is_not_ready_and_its_backups_fail(start_
     assert readiness(wrong).status == 503
     assert problem(Blobs(wrong, scope).request("GET", name)) == (503, "blob_store_unavailable")
     assert "lacks 1 blob" in wrong.tutti("backup", "--to", tmp_path / "backups", code=4).stderr
-    assert f"orders/1/{name}" in offline(tmp_path, "verify", "backups", code=4)
+    assert f"orders/1/{name}" in offline(tmp_path, "admin", "verify", "backups", code=4)
 
     # The same store can have another path on each member.
     shutil.rmtree(tmp_path / "prd")
@@ -124,7 +124,16 @@ def test_a_restore_marks_a_new_store_and_rejects_that_of_another(start_node, tmp
         Blobs(node, new_instance(node, workflow)).store(b"data")
     back_up(nodes[0], tmp_path / "backups")
     assert "belongs to another" in offline(
-        tmp_path, "restore", "--from", "backups", "--data", "data", "--blob-store", "theirs", code=4
+        tmp_path,
+        "admin",
+        "restore",
+        "--from",
+        "backups",
+        "--data",
+        "data",
+        "--blob-store",
+        "theirs",
+        code=4,
     )
     assert not (tmp_path / "theirs/orders").exists()
     restore(tmp_path / "backups", tmp_path / "restored", "--blob-store", tmp_path / "new")

@@ -164,7 +164,7 @@ def test_a_checkpoint_does_not_carry_work_into_another_key(node):
 
     def resumes():
         node.tutti("restart", "resumed", 1, "--version", "latest")
-        return node.tutti("watch", "resumed", 1, code=None).returncode == 0
+        return node.tutti("run", "watch", "resumed", 1, code=None).returncode == 0
 
     set_secret(node, "tenant", "first-value")
     push("1")

@@ -199,7 +199,7 @@ def test_a_failed_check_is_not_hidden(node, cover):
         run(node, cover, reports(1, checks=others))
     if cover == "queue":
         run(node, cover, reports(1))
-        node.tutti("pause", cover)
+        node.tutti("workflow", "pause", cover)
         for _ in range(6):
             start(node, cover)
     found = entry(node, f"dataset:db/{cover}")

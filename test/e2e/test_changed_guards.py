@@ -71,7 +71,7 @@ def test_a_restart_follows_params_that_are_added_to_the_list_or_removed(olga, bo
 
 def test_a_resumed_backfill_restricts_a_value_that_is_no_longer_open(node, olga, bob):
     push(olga, "s.filled", shell('echo "$$note"'), **OPEN_NOTE)
-    node.tutti("pause", "s.filled")
+    node.tutti("workflow", "pause", "s.filled")
     bob.ok(
         "POST",
         "/workflows/s.filled/actions/backfill",
@@ -80,7 +80,7 @@ def test_a_resumed_backfill_restricts_a_value_that_is_no_longer_open(node, olga,
     backfill = "/workflows/s.filled/backfills/1"
     bob.ok("POST", f"{backfill}/actions/stop")
     push(olga, "s.filled", shell("echo $note"), note="none", access_control={})
-    node.tutti("resume", "s.filled")
+    node.tutti("workflow", "resume", "s.filled")
     bob.ok("POST", f"{backfill}/actions/resume")
     assert DENIED in failure(bob, "/workflows/s.filled/instances/2")
 

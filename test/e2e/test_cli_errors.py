@@ -100,11 +100,11 @@ def test_a_failed_expression_shows_no_java_exception(node):
 def test_a_failed_step_has_its_reason_code_and_traceback(node):
     job = """{id: a, type: shell, retry: {errors: 0}, script: "python3 -c 'int(None)'"}"""
     [summary] = json.loads(node.run(single_job("crash", job), code=1).stdout)["failed_steps"]
-    [step] = json.loads(node.tutti("errors", "crash").stdout)["steps"]
+    [step] = json.loads(node.tutti("run", "errors", "crash").stdout)["steps"]
     assert summary["reason"] == step["reason"] == "exit_code"
     assert step["fields"]["exit_code"] == 1
     assert step["traceback"].startswith("Traceback")
-    assert "  | TypeError: int()" in node.tutti("errors", "crash", "-o", "text").stdout
+    assert "  | TypeError: int()" in node.tutti("run", "errors", "crash", "-o", "text").stdout
 
 
 def test_a_directory_does_not_hide_the_workflow_of_its_name(node):

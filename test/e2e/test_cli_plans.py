@@ -52,11 +52,11 @@ def test_each_action_prints_its_plan_and_changes_nothing(node):
     assert statuses(node, instance) == before
     for option in ("--expected-run", "--expected-attempt", "--expected-version"):
         error = json.loads(
-            node.tutti("skip", "mixed", 1, "pay", option, 2, "-o", "json", code=4).stderr
+            node.tutti("step", "skip", "mixed", 1, "pay", option, 2, "-o", "json", code=4).stderr
         )["error"]
         assert error["reason"] == "state_changed"
-    plan = json.loads(node.tutti("kill", "mixed", 1, "--dry-run").stdout)
-    node.tutti("kill", "mixed", 1, "--plan", plan["plan_id"])
+    plan = json.loads(node.tutti("stop", "--kill", "mixed", 1, "--dry-run").stdout)
+    node.tutti("stop", "--kill", "mixed", 1, "--plan", plan["plan_id"])
     summary(node, instance, status="FAILED")
 
 

@@ -96,7 +96,7 @@ def test_errors_shows_the_traceback_of_a_step_and_of_each_cause(node, project):
     tutti(project, "run", "flow.py:many", "-s", node.url, code=1)
     for printed in (
         failed.stdout,
-        *(node.tutti("errors", name, "-o", "text").stdout for name in ("single", "many")),
+        *(node.tutti("run", "errors", name, "-o", "text").stdout for name in ("single", "many")),
     ):
         assert 'flow.py", line 5, in invert' in printed
         assert "| ZeroDivisionError" in printed
@@ -106,12 +106,12 @@ def test_a_file_with_several_workflows_needs_a_name_to_run_or_convert(project):
     for command in ("run", "convert"):
         assert "flow.py:many" in tutti(project, command, "flow.py", code=2).stderr
     assert (
-        json.loads(tutti(project, "convert", "flow.py:many", "--to", "json").stdout)["workflow"][
-            "id"
-        ]
+        json.loads(tutti(project, "workflow", "convert", "flow.py:many", "--to", "json").stdout)[
+            "workflow"
+        ]["id"]
         == "many"
     )
-    assert "id: many" in tutti(project, "convert", "flow.py:many").stdout
+    assert "id: many" in tutti(project, "workflow", "convert", "flow.py:many").stdout
     assert json.loads(tutti(project, "validate", "flow.py").stdout)[0]["valid"]
 
 
@@ -179,16 +179,19 @@ def test_a_bundle_is_uploaded_and_the_files_of_its_run_are_downloaded(node, proj
         "plots",
     ]
 
-    listed = json.loads(node.tutti("files", "bundled").stdout)["files"]
+    listed = json.loads(node.tutti("run", "files", "bundled").stdout)["files"]
     assert sorted(file["name"] for file in listed) == ["copy.bin", "empty.txt", "plots/a b.txt"]
-    assert node.tutti("files", "bundled", 1, "make", "--name", "plots", "-d", "-").stdout == "hi\n"
-    node.tutti("files", "bundled/1/make", "--name", "plots/*", "--download", out)
+    assert (
+        node.tutti("run", "files", "bundled", 1, "make", "--name", "plots", "-d", "-").stdout
+        == "hi\n"
+    )
+    node.tutti("run", "files", "bundled/1/make", "--name", "plots/*", "--download", out)
     assert (out / "plots/a b.txt").read_text() == "hi\n"
-    node.tutti("files", "bundled", "--download", "-", code=4)
-    node.tutti("files", "bundled", "--name", "absent", "--download", out, code=4)
+    node.tutti("run", "files", "bundled", "--download", "-", code=4)
+    node.tutti("run", "files", "bundled", "--name", "absent", "--download", out, code=4)
     assert (
         "cannot save"
-        in node.tutti("files", "bundled", "--download", project / "make.sh", code=4).stderr
+        in node.tutti("run", "files", "bundled", "--download", project / "make.sh", code=4).stderr
     )
 
 

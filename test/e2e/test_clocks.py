@@ -139,7 +139,7 @@ def test_members_with_different_clocks_report_that_work_has_stopped_and_take_no_
     clock.skip(0)
     eventually(lambda: not clock_problems(cluster[1]) and not readiness())
     backup_after(cluster[0], time.time() * 1000)
-    listed = offline(tmp_path, "restore", "--from", place, "--list")["elements"]
+    listed = offline(tmp_path, "admin", "restore", "--from", place, "--list")["elements"]
     assert max(backup["time"] for backup in listed) < (time.time() + 60) * 1000
 
 
@@ -151,7 +151,7 @@ def test_backups_return_to_the_real_time_after_the_clock_is_corrected(
     options = ("--shards", 1, "--backup-to", place, "--backup-interval", "1s")
 
     def newest_backup() -> Any:
-        return offline(tmp_path, "restore", "--from", place, "--list")["elements"][0]
+        return offline(tmp_path, "admin", "restore", "--from", place, "--list")["elements"][0]
 
     node = Node(tmp_path, *options, prefix=clock.prefix(time.time()))
     try:
@@ -167,6 +167,6 @@ def test_backups_return_to_the_real_time_after_the_clock_is_corrected(
         node.stop()
     newest = newest_backup()
     for selection in ((), ("--at", newest["time"])):
-        assert offline(tmp_path, "verify", place, *selection)["name"] == newest["name"]
-    failure = offline(tmp_path, "verify", place, "--at", during_fault, code=4)
+        assert offline(tmp_path, "admin", "verify", place, *selection)["name"] == newest["name"]
+    failure = offline(tmp_path, "admin", "verify", place, "--at", during_fault, code=4)
     assert "was dated by a clock that was ahead" in failure

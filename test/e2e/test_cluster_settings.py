@@ -264,7 +264,7 @@ def test_members_without_options_keep_history_and_files(start_cluster, tmp_path)
         "workflow: {id: train, owner: ana, jobs: [{job: {id: a, type: shell, script: head -c 5000000 /dev/zero > model.bin,"
         " output_files: [model.bin], node_labels: [new]}}]}"
     )
-    assert "model.bin" in cluster[0].tutti("files", "train", 1).stdout
+    assert "model.bin" in cluster[0].tutti("run", "files", "train", 1).stdout
     # Once the surplus run has gone, a sweep has judged the next one, which is old too.
     node.tutti("cluster", "set", "runs-kept-max=2", "--force")
     for name in names:
@@ -299,7 +299,7 @@ def test_a_member_that_missed_a_change_waits_for_the_cluster(start_cluster):
             == ["on node 1, the new value of request-body-max takes effect after a restart"]
         )
     )
-    assert "on node 1, the new value" in cluster[0].tutti("doctor", code=None).stdout
+    assert "on node 1, the new value" in cluster[0].tutti("admin", "doctor", code=None).stdout
     cluster[0].stop()
     cluster[1].options += ("--steps-max", 5)
     late = cluster.restart(1)
@@ -329,7 +329,7 @@ def test_no_setting_is_stored_before_all_members_are_upgraded(tmp_path):
         node.stop()
     assert not (node.data / "settings").exists()
     assert not offline(
-        tmp_path, "restore", "--from", tmp_path / "backup", "--data", tmp_path / "copy"
+        tmp_path, "admin", "restore", "--from", tmp_path / "backup", "--data", tmp_path / "copy"
     ).get("settings")
 
 
@@ -362,7 +362,7 @@ def test_a_restore_keeps_the_policy_names_its_keys_and_leaves_the_stores_alone(
     (key,) = original.get("/cluster/settings")["secret_key_ids"]
     back_up(original, tmp_path / "backup")
     summary = offline(
-        tmp_path, "restore", "--from", tmp_path / "backup", "--data", tmp_path / "data"
+        tmp_path, "admin", "restore", "--from", tmp_path / "backup", "--data", tmp_path / "data"
     )
     assert (summary["settings"], summary["secret_key_ids"]) == ({"run-retention": "0s"}, [key])
     assert summary["omitted_settings"] == {"blob-store": str(tmp_path / "blobs")}
@@ -385,7 +385,7 @@ def test_a_restored_cluster_keeps_its_replicas_unless_an_option_replaces_them(st
     original.tutti("cluster", "set", "replicas=5")
     back_up(original, tmp_path / "backup")
     summary = offline(
-        tmp_path, "restore", "--from", tmp_path / "backup", "--data", tmp_path / "data"
+        tmp_path, "admin", "restore", "--from", tmp_path / "backup", "--data", tmp_path / "data"
     )
     assert summary["settings"] == {"replicas": "5", "dead-after": "1h"}
     copy = start_node("--listen", free_address(), "--dead-after", "2h", folder=tmp_path)

@@ -48,7 +48,7 @@ def test_a_late_table_affects_its_readers_and_everything_after_them(node):
         ("model", "bob"),
         ("mail", "cleo"),
     ]
-    assert "cleo" in node.tutti("lineage", "shop.public.orders", "-o", "text").stdout
+    assert "cleo" in node.tutti("signal", "lineage", "shop.public.orders", "-o", "text").stdout
     assert {entry["kind"] for entry in node.get("/lineage?focus=model")["nodes"]} == {
         "workflow",
         "signal",

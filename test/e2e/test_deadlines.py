@@ -161,7 +161,7 @@ def test_a_queued_run_is_reported_once(node, receiver):
     url, alerts = receiver
     keys = {"schedule": NEVER, "on_late": {"webhook": url}}
     push(node, "queued", NOOP, **keys)
-    node.tutti("pause", "queued")
+    node.tutti("workflow", "pause", "queued")
     instance = push_with_deadline(
         node,
         "queued",
@@ -175,7 +175,7 @@ def test_a_queued_run_is_reported_once(node, receiver):
         return [body for body in alerts("queued") if body["text"].startswith(f"queued/{instance} ")]
 
     assert "paused" in eventually(own_alerts)[0]["text"]
-    node.tutti("resume", "queued")
+    node.tutti("workflow", "resume", "queued")
     finish(node, "queued", instance)
     assert len(own_alerts()) == 1
 
@@ -184,7 +184,7 @@ def test_a_queue_gets_one_alert_for_each_deadline(node, receiver):
     url, alerts = receiver
     keys = {"schedule": NEVER, "on_late": {"webhook": url}}
     push(node, "backlog", NOOP, **keys)
-    node.tutti("pause", "backlog")
+    node.tutti("workflow", "pause", "backlog")
 
     def reported():
         return {body["text"].split()[0] for body in alerts("backlog")}

@@ -48,7 +48,7 @@ def kinds(result):
 
 
 def queue(project, name):
-    project.node.tutti("pause", f"{project.name}.{name}")
+    project.node.tutti("workflow", "pause", f"{project.name}.{name}")
     project.node.ok("POST", f"{project.workflow(name)}/versions/active/actions/start", MANUAL)
 
 
@@ -59,7 +59,7 @@ def status(project, name, instance=1):
 
 
 def resume(project, name):
-    project.node.tutti("resume", f"{project.name}.{name}")
+    project.node.tutti("workflow", "resume", f"{project.name}.{name}")
     return status(project, name)
 
 
@@ -123,7 +123,7 @@ def test_a_rollback_lists_queued_runs_and_can_then_change_them(node, edition, ac
                 )
             }
         )
-    node.tutti("pause", f"{project.name}.a")
+    node.tutti("workflow", "pause", f"{project.name}.a")
     node.tutti("backfill", f"{project.name}.a", "--from", "2020-01-01", "--to", "2021-12-31")
     eventually(
         lambda: (

@@ -192,7 +192,7 @@ def test_only_a_local_run_gets_the_files_that_git_does_not_track(code, start_dev
     (code / "rows.csv").write_text("1")
     (code / "flow.py").write_text(
         "import tutti\n@tutti.step\ndef read() -> None:\n    open('rows.csv')\n"
-        "@tutti.workflow(edition=2)\ndef untracked() -> None:\n    read()\n"
+        "@tutti.workflow\ndef untracked() -> None:\n    read()\n"
     )
     sdk = {"PYTHONPATH": str(ROOT / "sdk/python/src"), "TUTTI_PYTHON": sys.executable}
     dev = start_dev("--port", "0", **sdk)
@@ -211,7 +211,7 @@ def say(word: str) -> None:
     print("said", word)
     open(word + ".txt", "w").close()
     assert word != "wrong"
-@tutti.workflow(edition=2, schedule="0 6 1 1 *")
+@tutti.workflow(schedule="0 6 1 1 *")
 def flow() -> None:
     say("one")
 """
@@ -297,8 +297,8 @@ def test_the_suggested_restart_runs_the_saved_code(code, start_dev):
 def test_the_server_of_one_run_shows_nested_output_and_prints_a_notice_once(code, tmp_path):
     (code / "flow.py").write_text(
         FLOW
-        + "@tutti.workflow(edition=2, dynamic=True)\ndef calls() -> None:\n    say('called')\n"
-        + "@tutti.workflow(edition=2)\ndef loop() -> None:\n"
+        + "@tutti.workflow(dynamic=True)\ndef calls() -> None:\n    say('called')\n"
+        + "@tutti.workflow\ndef loop() -> None:\n"
         + "    for word in tutti.each(['x', 'y']):\n        say(word)\n"
     )
     variables = {"HOME": str(tmp_path), "PATH": "/usr/bin:/bin", "TUTTI_SHARDS": "2"}
@@ -374,7 +374,7 @@ def test_output_appears_while_its_step_runs_and_is_bounded(code, start_dev):
 
 
 def test_a_workflow_calls_the_saved_code_of_its_subworkflow(code, start_dev):
-    parent = "@tutti.workflow(edition=2)\ndef parent() -> None:\n    flow()\n"
+    parent = "@tutti.workflow\ndef parent() -> None:\n    flow()\n"
     (file := code / "flow.py").write_text(FLOW + parent)
     dev = start_dev("--port", "0")
     assert "] said one" in dev.on_terminal("run", "parent")

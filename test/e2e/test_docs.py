@@ -74,19 +74,6 @@ def test_guides_examples_and_starters_teach_only_the_local_date():
     assert [file for file in files if re.search(r"\bRUN_DATE", file.read_text())] == []
 
 
-def test_each_python_workflow_of_the_guides_and_examples_selects_edition_2():
-    pages = ("README.md", "docs/guide/", "docs/integrations/", "docs/migrate/")
-    sources = [
-        (f"{page}:{line}", text)
-        for page in all_pages()
-        if page.startswith(pages)
-        for line, _, text in code_blocks(page)
-    ]
-    sources += [(str(file), file.read_text()) for file in ROOT.glob("examples/**/*.py")]
-    without_edition = re.compile(r"^ *@tutti\.workflow\b(?!.*edition=2)", re.MULTILINE)
-    assert [place for place, text in sources if without_edition.search(text)] == []
-
-
 def test_the_cli_reference_matches_the_help():
     page = subprocess.check_output([ROOT / "tools/dev/cli_page.py", BIN / "tutti"], text=True)
     assert page == (ROOT / "docs/reference/cli.md").read_text(), (

@@ -28,7 +28,7 @@ def definition(node, form):
     if form == "yaml":
         return node.file(text)
     plain = json.loads(
-        node.tutti("convert", node.file(text)).stdout,
+        node.tutti("workflow", "convert", node.file(text)).stdout,
         object_hook=lambda x: {k: v for k, v in x.items() if k != "interpolate_once"},
     )
     return node.file(json.dumps(plain), "parent.json")
@@ -51,7 +51,7 @@ def test_a_child_reads_again_only_what_a_json_step_spells_out(node, form, late, 
     node.push(CHILD % form)
     node.tutti("run", definition(node, form))
     node.tutti("restart", form, 1, "--from-beginning")
-    node.tutti("watch", form, 1)
+    node.tutti("run", "watch", form, 1)
     for run in (1, 2):
         params = node.get(f"/workflows/{form}-child/instances/1/runs/{run}")["params"]
         assert {name: params[name]["evaluated_result"] for name in expected} == expected
@@ -60,7 +60,9 @@ def test_a_child_reads_again_only_what_a_json_step_spells_out(node, form, late, 
 @pytest.mark.parametrize("form", ["json", "yaml"])
 def test_convert_keeps_the_meaning_of_dollars(node, form):
     path = definition(node, form)
-    before = path.read_text() if form == "json" else node.tutti("convert", path).stdout
-    yaml = node.tutti("convert", node.file(before, "before.json")).stdout
+    before = path.read_text() if form == "json" else node.tutti("workflow", "convert", path).stdout
+    yaml = node.tutti("workflow", "convert", node.file(before, "before.json")).stdout
     assert "interpolate_once" not in yaml
-    assert json.loads(node.tutti("convert", node.file(yaml)).stdout) == json.loads(before)
+    assert json.loads(node.tutti("workflow", "convert", node.file(yaml)).stdout) == json.loads(
+        before
+    )

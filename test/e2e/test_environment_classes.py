@@ -91,7 +91,7 @@ def run_generated(server, path, generated, environment):
         Project(server, path, generated.name),
         Project(server, path, generated.name + "_shared"),
     )
-    own.declare({"pr-*": VALUES}, edition=2)
+    own.declare({"pr-*": VALUES})
     for part, files in ((shared, generated.shared), (own, generated.files)):
         part.write(files)
         part.tutti("push .")
@@ -341,7 +341,7 @@ def test_a_definition_that_depends_on_the_environment_is_not_promoted(project):
 
 
 def test_a_trial_in_a_project_runs_in_a_personal_environment(project):
-    project.declare({"*": VALUES}, edition=2, exclude=["scratch.yaml"])
+    project.declare({"*": VALUES}, exclude=["scratch.yaml"])
     project.write(
         {
             "t.yaml": TEMPLATE,

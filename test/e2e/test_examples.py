@@ -23,15 +23,15 @@ def test_the_readme_covers_every_file():
     assert len(COMMANDS) > 15 and len(SCRIPTS) > 5
 
 
-def test_only_the_examples_that_show_maestros_format_have_no_edition():
+def test_only_the_examples_that_show_maestros_format_are_in_it():
     examples = ROOT / "examples"
-    without_edition = {
+    in_maestros_format = {
         str(path.relative_to(examples))
         for path in (*examples.rglob("*.yaml"), *examples.rglob("*.json"))
         if not re.search(r"^(tutti: 2|connection:|source:)", path.read_text(), re.MULTILINE)
     }
     section = README.partition("## Examples in Maestro's format")[2].partition("\n## ")[0]
-    assert without_edition == set(re.findall(r"^\| \[(\S+)\]", section, re.MULTILINE))
+    assert in_maestros_format == set(re.findall(r"^\| \[(\S+)\]", section, re.MULTILINE))
 
 
 @pytest.mark.parametrize(

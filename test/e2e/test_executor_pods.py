@@ -125,7 +125,7 @@ def test_the_command_line_reads_a_definition_with_a_pod_affinity(node):
         "foreach": {"id": "each", "loop_params": {"n": [1]}, "jobs": [pod_job("true", pod=pod)]}
     }
     push(node, "spread", [loop]).require_success()
-    assert "spread" in node.tutti("get", "spread", "--definition", "-o", "text").stdout
+    assert "spread" in node.tutti("workflow", "show", "spread", "-o", "text").stdout
 
 
 def test_the_strict_format_requires_the_image(node):

@@ -199,7 +199,7 @@ def test_on_failure_hears_of_params_that_cannot_be_evaluated(node, name):
     )
     node.push(text)
     if name == "queued":
-        node.tutti("pause", name)
+        node.tutti("workflow", "pause", name)
     node.ok(
         "POST",
         f"/workflows/{name}/versions/latest/actions/start",
@@ -210,7 +210,7 @@ def test_on_failure_hears_of_params_that_cannot_be_evaluated(node, name):
         },
     )
     if name == "queued":
-        node.tutti("resume", name)
+        node.tutti("workflow", "resume", name)
     progress = ended(node, name)
     assert progress["status"] == "FAILED"
     assert [x["status"] for x in progress["steps"]] == ["NOT_CREATED", "SUCCEEDED"]

@@ -41,7 +41,7 @@ def test_without_a_quorum_the_last_known_tokens_serve_only_diagnosis(
         first.tutti("token", "revoke", revoked.split("_")[1])
         expired = first.token("prometheus", valid_seconds=3)
         expiry = time.time() + 3
-        assert "any one node" in scene.output("doctor")
+        assert "any one node" in scene.output("admin", "doctor")
         first.tutti("admin", "support", "whole.zip")
         assert "node-3/shards.json" in read_archive(first.folder / "whole.zip")
 
@@ -64,7 +64,7 @@ def test_without_a_quorum_the_last_known_tokens_serve_only_diagnosis(
 
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
             assert dict(zip(expected, pool.map(status_of, expected), strict=True)) == expected
-        report = scene.output("doctor")
+        report = scene.output("admin", "doctor")
         assert "cannot tolerate" in report
         assert "Fix: bring back 1 of nodes 2, 3" in report
         assert "remove" not in report
@@ -82,7 +82,7 @@ def test_the_support_archive_has_nothing_that_users_wrote(
     set_secret(node, "planted_name", "planted_secret")
     node.tutti("limit", "set", "planted_tag", 1)
     node.tutti("signal", "send", "planted_signal", "-p", "key=planted_value")
-    node.tutti("shell", "-e", "log-level debug --yes", "--user", "planted_user")
+    node.tutti("admin", "shell", "-e", "log-level debug --yes", "--user", "planted_user")
     failing = job("echo planted_output $p; exit 1", "planted_step", tags=["planted_tag"])
     failing["job"]["params"] = {"p": "planted_parameter"}
     assert Run(node, failing, name="planted_workflow").wait() == "FAILED"

@@ -301,7 +301,7 @@ def test_a_loop_with_its_own_concurrency_keeps_the_step_limit_of_its_instance(
         lambda: (
             [
                 (tag["running"], tag["waiting"])
-                for tag in json.loads(node.tutti("permits", "-o", "json").stdout)["elements"]
+                for tag in json.loads(node.tutti("limit", "list", "-o", "json").stdout)["elements"]
                 if name in tag["tag"]
             ]
             == [(1, launched - 1)]

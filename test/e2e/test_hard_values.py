@@ -111,7 +111,8 @@ def test_signal_params_and_payloads(node):
         for name, value in SIGNAL_VALUES.items()
     ]
     assert_same(
-        json.loads(node.tutti("signal", "from-cli", *options).stdout)["params"], SIGNAL_VALUES
+        json.loads(node.tutti("signal", "send", "from-cli", *options).stdout)["params"],
+        SIGNAL_VALUES,
     )
 
 

@@ -151,8 +151,11 @@ def test_a_failed_success_hook_is_listed_until_it_is_acknowledged(node):
         definition("fine", "exit 0", on_success={"job": {"type": "shell", "script": "exit 3"}})
     )
     assert eventually(lambda: failed_hooks(node, "fine"))[0]["status"] == "SUCCEEDED"
-    assert "fine/1 succeeded; hook on_success failed" in node.tutti("failed", "-o", "text").stdout
-    node.tutti("unblock", "fine")
+    assert (
+        "fine/1 succeeded; hook on_success failed"
+        in node.tutti("runs", "--failed", "-o", "text").stdout
+    )
+    node.tutti("workflow", "acknowledge", "fine")
     assert failed_hooks(node, "fine") == []
 
 
@@ -167,4 +170,4 @@ def test_a_hook_runs_while_all_process_slots_are_taken(node, tmp_path):
         code=None,
     )
     assert node.tutti("logs", "starved", 1, "on_failure").stdout == "paged\n"
-    node.tutti("kill", "hog", 1)
+    node.tutti("stop", "--kill", "hog", 1)

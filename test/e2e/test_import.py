@@ -87,9 +87,9 @@ def test_the_server_gives_a_schedule_its_meaning(node, convert):
     assert "larger than its field" in done.stderr
     assert "*/90 */24 */1 * sun-tue" in written(done)[1].read_text()
     assert (
-        json.loads(node.tutti("convert", written(done)[1]).stdout)["workflow"]["time_triggers"][0][
-            "cron"
-        ]
+        json.loads(node.tutti("workflow", "convert", written(done)[1]).stdout)["workflow"][
+            "time_triggers"
+        ][0]["cron"]
         == "0 0 */1 * 0-TUE"
     )
 

@@ -155,24 +155,24 @@ def test_commands_take_iterations_by_their_params(node, fit):
     assert "3 iterations" in node.tutti("why", "seen/1/fit[store=3]", code=4).stderr
     assert text(node, "logs", "seen", 1, "--failed").count("fitting") == 4
     assert text(node, "logs", "seen", 1, "fit", "model", "--cause", 2).count("fitting") == 1
-    assert "all have store=3" in text(node, "errors", "seen")
+    assert "all have store=3" in text(node, "run", "errors", "seen")
 
 
 def test_causes_are_restarted_one_by_one(node):
     forecast(node, "mend").touch()
     assert "restarted 3 iterations" in text(node, "restart", "mend", 1, "fit", "--cause", 1)
-    node.tutti("watch", "mend", code=1)
+    node.tutti("run", "watch", "mend", code=1)
     assert codes(node, loop_path("mend")) == "111811111"
     assert codes(node, loop_path("mend", run=1)) == "118818118"
     assert "KeyError" in text(node, "why", "mend")
     node.tutti("restart", "mend", 1, "fit", "--cause", 2)
-    node.tutti("watch", "mend")
+    node.tutti("run", "watch", "mend")
 
 
 def test_why_names_the_other_cause_after_the_restart_of_one_iteration(node):
     forecast(node, "one").touch()
     node.tutti("restart", "one/1/fit[store=3,sku=a]/model")
-    node.tutti("watch", "one", code=1)
+    node.tutti("run", "watch", "one", code=1)
     assert "KeyError" in text(node, "why", "one")
 
 
@@ -244,7 +244,7 @@ workflow:
 
     mended.touch()
     node.tutti("restart", "nested/1/pages[page=2]/fit", "--failed")
-    node.tutti("watch", "nested")
+    node.tutti("run", "watch", "nested")
     after = node.get("/views/flatten" + loop_path("nested", "load", 2) + "?first=9")["elements"]
     assert [x["workflow_run_id"] for x in after] == [1, 1, 1, 2]
     assert ranks("first=9&statuses=FATALLY_FAILED") == ["12-12"]

@@ -12,11 +12,11 @@ def kinds(node: Node, name: str) -> list[str]:
 
 def test_the_events_of_a_key_are_merged_into_one_run(node: Node) -> None:
     push(node, "merged", start_on={"merged/raw": DAY}, run_strategy="PARALLEL")
-    node.tutti("pause", "merged")
+    node.tutti("workflow", "pause", "merged")
     for hour in range(24):
         send(node, "merged/raw", day=20260101, hour=hour)
     eventually(lambda: node.get("/workflows/merged/signal-triggers")[0]["matches"] == 24)
-    node.tutti("resume", "merged")
+    node.tutti("workflow", "resume", "merged")
     eventually(lambda: node.get("/workflows/merged/instances/1")["status"] == "SUCCEEDED")
     assert node.call("GET", "/workflows/merged/instances/3").status == 404
 

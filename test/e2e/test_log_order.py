@@ -20,7 +20,7 @@ def logged(node, tmp_path_factory):
     for number in "123":
         (folder / number).touch()
         eventually(lambda number=number: f"line {number}" in logs(node))
-    node.tutti("watch", "streams", 1)
+    node.tutti("run", "watch", "streams", 1)
     return node
 
 

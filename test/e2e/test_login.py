@@ -245,11 +245,11 @@ def test_contexts_keep_servers_and_their_logins_apart(node, start_node, tmp_path
         "hal",
         "hal",
     )
-    tutti_at(tmp_path, "ps", "--context", "prod", "-s", other.url, code=2)
-    tutti_at(tmp_path, "ps", TUTTI_CONTEXT="nope", code=2)
+    tutti_at(tmp_path, "runs", "--active", "--context", "prod", "-s", other.url, code=2)
+    tutti_at(tmp_path, "runs", "--active", TUTTI_CONTEXT="nope", code=2)
     tutti_at(tmp_path, "context", "use", "prod")
     tutti_at(tmp_path, "logout")
-    assert "tutti login" in tutti_at(tmp_path, "ps", code=4).stderr
+    assert "tutti login" in tutti_at(tmp_path, "runs", "--active", code=4).stderr
     tutti_at(tmp_path, "login", stdin=node.admin_token)
     assert user() == "ana"
     left = json.loads(tutti_at(tmp_path, "context", "remove", "prod").stdout)

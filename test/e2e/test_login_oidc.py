@@ -231,7 +231,9 @@ def test_keys_rotate_and_outlast_an_issuer_that_is_down(issuer, start_node, monk
     assert eventually(lambda: whoami(old).json.get("groups")) == ["ops"]
     assert whoami(issuer.token(email="ana@example.com", email_verified=False)).status == 401
     refused = json.loads(
-        node.tutti("audit", "--outcome", "refused", "-s", f"unix:{node.data}/admin.sock").stdout
+        node.tutti(
+            "admin", "audit", "--outcome", "refused", "-s", f"unix:{node.data}/admin.sock"
+        ).stdout
     )
     assert len(refused["elements"]) == 1
     monkeypatch.setattr(issuer, "keys", [jwk.ECKey.generate_key(auto_kid=True)])

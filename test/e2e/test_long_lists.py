@@ -69,7 +69,7 @@ def test_views_and_restarts(node):
         for found in node.get(f"{each}/iterations?where=item=last")["elements"]
     ] == [(301, "FAILED")]
     assert node.get(f"{each}/iterations/status")["loop_params"][0]["values"][1].startswith("7 ")
-    assert "item=last" in node.tutti("errors", "long", 1, "-o", "text", code=None).stdout
+    assert "item=last" in node.tutti("run", "errors", "long", 1, "-o", "text", code=None).stdout
     plan = node.ok(
         "POST",
         "/workflows/long/instances/1/actions/restart?dry_run=true",
@@ -78,7 +78,7 @@ def test_views_and_restarts(node):
     assert plan["run"]["steps"][1]["iterations"]["run_count"] == 1
     node.push(workflow("long", source, loop(echo())))
     node.tutti("restart", "long", 1, "each", "--failed", "--version", "latest")
-    node.tutti("watch", "long", 1)
+    node.tutti("run", "watch", "long", 1)
     assert seen(node, "long") == [*ITEMS, "last"]
 
 
@@ -217,7 +217,7 @@ def test_a_reference_gives_no_access_to_the_list_of_another_workflow(tmp_path):
     def finish(name, *jobs):
         node.push(workflow(name, *jobs))
         node.ok("POST", f"/workflows/{name}/versions/active/actions/start", MANUAL)
-        node.tutti("watch", name, 1, code=None)
+        node.tutti("run", "watch", name, 1, code=None)
         return node.get(f"/workflows/{name}/instances/1/runs/1/steps/each/attempts/latest")
 
     node = LoginNode(tmp_path, "--shards", 2, "--sandbox", "off")

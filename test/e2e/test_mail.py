@@ -182,7 +182,9 @@ def test_names_subject_and_body_follow_the_rules_of_mail(node, relay):
 def test_a_mail_hook_is_stored_as_release_0_2_0_stored_it(node):
     """The engine recognizes a mail hook by this script."""
     steps = json.loads(
-        node.tutti("convert", node.file(definition("stored", {"mail": "a@x.test"}))).stdout
+        node.tutti(
+            "workflow", "convert", node.file(definition("stored", {"mail": "a@x.test"}))
+        ).stdout
     )["workflow"]["steps"]
     assert hashlib.sha256(steps[-1]["step"]["params"]["script"]["value"].encode()).hexdigest() == (
         "9d0687ca427ec2718970b0970bf86719506b74a9abb74be3270be3fd9dbefa3e"

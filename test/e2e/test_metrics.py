@@ -67,7 +67,7 @@ def start(node, workflow, job, times=1):
 
 def test_the_text_passes_promtool_and_has_no_ids(node):
     start(node, "private_name", "{id: private_step, type: noop}")
-    node.tutti("permits", 'a"b\\c', 3)
+    node.tutti("limit", "set", 'a"b\\c', 3)
     assert node.call("GET", "/workflows/private_absent/versions/latest").status == 404
     assert node.call("GET", "/private_path").status == 404
     text = scrape(node)
@@ -124,7 +124,7 @@ def test_alerts_fire_when_they_should_and_queries_are_valid(tmp_path):
 def test_queues_and_live_steps_are_counted_also_after_a_crash(start_node):
     options = ("--shards", 2, "--process-slots", 1)
     node = start_node(*options)
-    node.tutti("permits", "closed", 0)
+    node.tutti("limit", "set", "closed", 0)
     start(node, "retries", "{id: a, type: shell, script: 'false', retry: {errors: 1, backoff: 1h}}")
     expect([node], 1, "step_attempts_ended_total", status="user_failed")
     jobs = {
@@ -182,7 +182,7 @@ def test_sums_over_a_cluster_count_each_run_once_also_after_a_node_dies(start_cl
     expect(others, 2, "peers", state="down")
     # Nobody counts what is committed while its lead moves.
     nodes.wait_until_balanced()
-    others[0].tutti("signal", "metrics_go", "-p", "day=1")
+    others[0].tutti("signal", "send", "metrics_go", "-p", "day=1")
     expect(others, 18, "runs_ended_total", status="succeeded")
     expect(others, 18, "step_attempts_ended_total")
     expect(others, 0, "steps")

@@ -98,14 +98,14 @@ def test_failures_are_listed_with_their_cause_by_owner_tag_and_time(node):
     assert column(node, "/workflows?status=failed&owner=night") == ["rates", "stock"]
     assert column(node, "/workflows/fine/instances?first=5&status=FAILED") == []
     assert column(node, "/workflows/rates/instances?first=5&status=FAILED") == ["rates"]
-    assert "no rates" in text(node, "failed", "--tag", "money")
+    assert "no rates" in text(node, "runs", "--failed", "--tag", "money")
     end = column(node, "/runs?workflow=stock", "end_time")[0]
     zone = datetime.timezone(datetime.timedelta(hours=5, minutes=30))
     local = datetime.datetime.fromtimestamp(end / 1000, zone).isoformat()
     assert column(node, f"/runs?owner=night&since={local}") == ["stock"]
     assert column(node, f"/runs?owner=night&until={local}") == ["fine", "rates"]
 
-    node.tutti("unblock", "stock")
+    node.tutti("workflow", "acknowledge", "stock")
     [concern] = node.get("/attention?owner=night")["elements"]
     act(node, concern)
     settle(node, "rates")
@@ -156,9 +156,9 @@ def test_pages_of_runs_hold_each_run_once_and_stop_ends_them_all(node):
             seen += [each["workflow_instance_id"] for each in page["elements"]]
             info = page["page_info"]
         assert seen == expected
-    eventually(lambda: "waiting for signal [never]" in text(node, "ps"))
-    assert not re.search(r" (\S+): \1: ", text(node, "ps"))
-    eventually(lambda: "wild/1, wild/2" in text(node, "late", "wild"))
+    eventually(lambda: "waiting for signal [never]" in text(node, "runs", "--active"))
+    assert not re.search(r" (\S+): \1: ", text(node, "runs", "--active"))
+    eventually(lambda: "wild/1, wild/2" in text(node, "runs", "--late", "wild"))
     node.tutti("stop", "wild", "--all")
     settle(node, "wild")
     assert column(node, "/runs?workflow=wild", "status") == ["STOPPED"] * 5
@@ -169,21 +169,25 @@ def test_pause_takes_a_filter_and_never_widens_an_empty_one(node):
         push(node, name, owner="lake", tags=["lake"])
     push(node, "lake_c", owner="lake")
     paused = "/workflows?status=paused&q=LAKE"
-    assert node.tutti("pause", "--owner", "lake", "--tag", "", code=None).returncode != 0
+    assert (
+        node.tutti("workflow", "pause", "--owner", "lake", "--tag", "", code=None).returncode != 0
+    )
     assert node.call("PUT", "/workflows/actions/pause").status == 400
-    assert "Would pause 2" in text(node, "pause", "--tag", "lake", "--dry-run")
+    assert "Would pause 2" in text(node, "workflow", "pause", "--tag", "lake", "--dry-run")
     assert column(node, paused) == []
-    node.tutti("pause", "--tag", "lake")
+    node.tutti("workflow", "pause", "--tag", "lake")
     assert column(node, paused) == ["lake_a", "lake_b"]
-    assert "Resumed 2 workflows; 1 not paused" in text(node, "resume", "--owner", "lake")
+    assert "Resumed 2 workflows; 1 not paused" in text(
+        node, "workflow", "resume", "--owner", "lake"
+    )
     assert column(node, paused) == []
 
 
 def test_the_action_of_each_reason_lifts_its_wait(node):
     push(node, "hurdles", WAITS | {"tags": ["gpu"]}, "hurdles")
-    node.tutti("permits", "gpu", 0)
-    node.tutti("break", "hurdles", "a")
-    node.tutti("pause", "hurdles")
+    node.tutti("limit", "set", "gpu", 0)
+    node.tutti("step", "break", "hurdles", "a")
+    node.tutti("workflow", "pause", "hurdles")
     start(node, "hurdles")
     for waits_for, kinds in (
         ("queue", ["paused"]),
@@ -201,7 +205,7 @@ def test_the_action_of_each_reason_lifts_its_wait(node):
 
 def test_suggested_commands_work_for_names_that_look_like_options(node):
     push(node, "dashes", {"type": "noop", "wait_for": {"--list it": {"day": -1}}, "tags": ["-h"]})
-    node.tutti("permits", "--", "-h", 0)
+    node.tutti("limit", "list", "--", "-h", 0)
     start(node, "dashes")
     for waits_for in ("signal", "permit"):
         node.tutti(*shlex.split(reason(node, "dashes", 1, waits_for)["command"])[1:])
@@ -234,7 +238,7 @@ def test_a_loop_that_goes_on_after_a_failure_needs_attention_and_says_the_cause(
         "workflow: " + json.dumps({"id": "search", "owner": "search", "jobs": [{"foreach": loop}]})
     )
     start(node, "search")
-    node.tutti("signal", "turn", "-p", "i=1")
+    node.tutti("signal", "send", "turn", "-p", "i=1")
     [concern] = eventually(lambda: node.get("/attention?owner=search")["elements"])
     assert (concern["kind"], concern["step_id"], concern["count"]) == ("failing", "fit", 1)
     assert "no rates" in concern["message"]
@@ -261,7 +265,7 @@ def test_lineage_tells_who_announces_who_listens_and_what_an_event_started(node)
     push(node, "both", signal_triggers=[{"definitions": {"sales": {}, "costs": {}}}])
     run(node, "report")
     run(node, "ingest")
-    node.tutti("signal", "sales", "-p", "day=2")
+    node.tutti("signal", "send", "sales", "-p", "day=2")
     eventually(lambda: column(node, "/runs?workflow=report", "status") == ["SUCCEEDED"] * 3)
     lineage = node.get("/lineage?focus=sales")
     assert {x["name"]: x["depth"] for x in lineage["nodes"]} == {
@@ -276,8 +280,8 @@ def test_lineage_tells_who_announces_who_listens_and_what_an_event_started(node)
     assert [x["from"] for x in node.get("/lineage?focus=both")["edges"] if "missing" in x] == [
         "signal:costs"
     ]
-    assert "ingest/1" in text(node, "lineage", "sales")
-    assert "costs" in text(node, "lineage")
+    assert "ingest/1" in text(node, "signal", "lineage", "sales")
+    assert "costs" in text(node, "signal", "lineage")
 
 
 def test_events_resume_and_metrics_last_beyond_a_restart(start_node):

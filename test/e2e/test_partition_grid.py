@@ -172,13 +172,13 @@ def test_only_the_stale_inputs_of_the_cells_run_first_also_after_a_crash(start_n
         wait_for_runs(node, name, 3)
     for day in days:
         send(node, "raw", f"again-{day}", day=day)
-    node.tutti("pause", "clean")
+    node.tutti("workflow", "pause", "clean")
     action = node.ok(
         "POST", "/bulk-actions", request("mart", cell_range(days[0]), cell_range(days[2]))
     )
     node.stop(signal.SIGKILL)
     node = start_node(folder=node.folder)
-    node.tutti("resume", "clean")
+    node.tutti("workflow", "resume", "clean")
     assert [item["started_count"] for item in finished(node, action)["items"]] == [2, 2]
     assert ["".join(grid(node, name).values()) for name in ("clean", "mart")] == ["psp", "psp"]
 
@@ -243,7 +243,16 @@ def test_the_params_of_a_loop_hide_those_of_the_workflow(node):
 def test_the_cli_runs_selected_partitions_and_fails_for_those_that_cannot_run(node):
     def run(*words, code=0):
         return node.tutti(
-            "partitions", "typed", "--run", "all", "--yes", "-o", "text", *words, code=code
+            "signal",
+            "partitions",
+            "typed",
+            "--run",
+            "all",
+            "--yes",
+            "-o",
+            "text",
+            *words,
+            code=code,
         )
 
     declare(node, "typed", day="daily", region=["eu", "us"])

@@ -46,7 +46,7 @@ def test_gaps_in_dates_are_missing_whatever_their_spelling(node):
     }
     assert states(node, "gaps", "&key=table") == {"orders": "present"}
     assert node.get("/partitions?signal=gaps&first=3")["has_more"]
-    assert "2025-03-01  missing" in node.tutti("partitions", "gaps", "-o", "text").stdout
+    assert "2025-03-01  missing" in node.tutti("signal", "partitions", "gaps", "-o", "text").stdout
 
 
 def test_a_key_that_the_input_of_a_producer_has_is_missing(node):
@@ -122,20 +122,22 @@ def test_exactly_the_stale_runs_are_rerun_in_order_on_three_nodes(cluster):
     assert states(node, "mart") == dict(zip(DAYS, ("present", "stale", "present"), strict=True))
     assert (
         "To rerun 3 runs, add --yes"
-        in node.tutti("partitions", "raw", "--rerun", "-o", "text").stdout
+        in node.tutti("signal", "partitions", "raw", "--rerun", "-o", "text").stdout
     )
 
-    summary = json.loads(node.tutti("partitions", "raw", "--rerun", "--yes").stdout)
+    summary = json.loads(node.tutti("signal", "partitions", "raw", "--rerun", "--yes").stdout)
     assert summary == {"refreshed": 3, "restarted": ["clean/2", "report/2"], "still_stale": []}
     for name in ("clean", "mart", "report"):
         assert wait_for_runs(node, name, 4) == ["SUCCEEDED"] * 4
     assert stale(node, "signal:raw") == []
 
     send(node, "raw", "again", day=DAYS[0])
-    plan = json.loads(node.tutti("partitions", "raw", "--run", "stale").stdout)
+    plan = json.loads(node.tutti("signal", "partitions", "raw", "--run", "stale").stdout)
     assert plan["summary"] == "Starts 3 runs of 3 workflows: 3 stale."
     action = json.loads(
-        node.tutti("partitions", "raw", "--run", "stale", "--plan", plan["plan_id"]).stdout
+        node.tutti(
+            "signal", "partitions", "raw", "--run", "stale", "--plan", plan["plan_id"]
+        ).stdout
     )
     assert {item["workflow_id"]: item["instance_ids"] for item in action["items"]} == {
         "extract": [],
@@ -155,10 +157,12 @@ def test_a_failed_rerun_leaves_its_consumers_alone(node, tmp_path):
         run_days(node, name, DAYS[:1])
     (tmp_path / "broken").touch()
     send(node, "f/in", "repaired", day=DAYS[0])
-    summary = json.loads(node.tutti("partitions", "f/in", "--rerun", "--yes", code=1).stdout)
+    summary = json.loads(
+        node.tutti("signal", "partitions", "f/in", "--rerun", "--yes", code=1).stdout
+    )
     assert (summary["restarted"], len(summary["still_stale"])) == (["fragile/1"], 2)
     (tmp_path / "broken").unlink()
-    assert json.loads(node.tutti("partitions", "f/out", "--rerun", "--yes").stdout)[
+    assert json.loads(node.tutti("signal", "partitions", "f/out", "--rerun", "--yes").stdout)[
         "restarted"
     ] == ["fragile/1", "after/1"]
 
@@ -185,7 +189,7 @@ def test_a_rerun_follows_a_signal_that_a_subworkflow_announces(node):
     for name in ("caller", "reader"):
         run_days(node, name, DAYS[:1])
     send(node, "s/in", "repaired", day=DAYS[0])
-    summary = json.loads(node.tutti("partitions", "s/in", "--rerun", "--yes").stdout)
+    summary = json.loads(node.tutti("signal", "partitions", "s/in", "--rerun", "--yes").stdout)
     assert (summary["restarted"], summary["still_stale"]) == (["caller/1", "reader/1"], [])
 
 
@@ -197,7 +201,7 @@ def test_a_backfilled_day_is_stale_after_an_event_that_its_trigger_missed(node):
     assert stale(node, "workflow:off") == [("off", "2025-01-02", "ready")]
     assert (
         "o/in day=20250102 is newer"
-        in node.tutti("partitions", "workflow:off", "-o", "text").stdout
+        in node.tutti("signal", "partitions", "workflow:off", "-o", "text").stdout
     )
 
 
@@ -268,9 +272,11 @@ def test_hours_roll_up_to_days_and_a_week_with_the_right_total(node, tmp_path):
     assert wait_for_runs(node, "by_week", 2) == ["SUCCEEDED"] * 2
     assert (tmp_path / "week").read_text() == f"{7 * 24 + 99}\n"
 
-    assert "Late: hour=" in node.tutti("partitions", "r/hours", "-n", 1, "-o", "text").stdout
-    assert "r/hours" in node.tutti("attention", "-o", "text").stdout
-    node.tutti("signal", "r/hours", "--undeclare")
+    assert (
+        "Late: hour=" in node.tutti("signal", "partitions", "r/hours", "-n", 1, "-o", "text").stdout
+    )
+    assert "r/hours" in node.tutti("status", "-o", "text").stdout
+    node.tutti("signal", "undeclare", "r/hours")
     assert "late_signal" not in json.dumps(node.get("/attention"))
 
 
@@ -287,23 +293,23 @@ def test_a_region_that_has_failed_is_shown_and_rerun_only_on_request(node, tmp_p
     for region in ("eu", "us"):
         send(node, "g/orders", day=DAYS[0], region=region)
     wait_for_runs(node, "regional", 2)
-    listed = node.tutti("partitions", "g/mart", "-o", "text").stdout
+    listed = node.tutti("signal", "partitions", "g/mart", "-o", "text").stdout
     assert "2025-01-01  failed" in listed
     assert "1 of 2 present: eu missing; failed in regional/1" in listed
     assert (
         "2025-01-01  present"
-        in node.tutti("partitions", "g/mart", "-p", "region=us", "-o", "text").stdout
+        in node.tutti("signal", "partitions", "g/mart", "-p", "region=us", "-o", "text").stdout
     )
     (tmp_path / "eu").unlink()
     assert (
         "leaves out 1 failed run"
         in node.tutti(
-            "partitions", "g/mart", "--run", "missing,stale", "--yes", "-o", "text"
+            "signal", "partitions", "g/mart", "--run", "missing,stale", "--yes", "-o", "text"
         ).stdout
     )
-    assert json.loads(node.tutti("partitions", "g/mart", "--run", "all", "--yes").stdout)["items"][
-        0
-    ]["instance_ids"] == [3]
+    assert json.loads(node.tutti("signal", "partitions", "g/mart", "--run", "all", "--yes").stdout)[
+        "items"
+    ][0]["instance_ids"] == [3]
     assert states(node, "g/mart") == {DAYS[0]: "present"}
 
 
@@ -316,20 +322,25 @@ def test_a_rerun_starts_only_the_day_that_an_inactive_workflow_has_missed(node):
     wait_for_runs(node, "absent", 2)
     eventually(
         lambda: (
-            json.loads(node.tutti("partitions", "a/in", "--run", "missing").stdout)["key_count"]
+            json.loads(node.tutti("signal", "partitions", "a/in", "--run", "missing").stdout)[
+                "key_count"
+            ]
             == 1
         )
     )
     assert (
-        json.loads(node.tutti("partitions", "a/in", "--rerun", "--yes").stdout)["restarted"] == []
+        json.loads(node.tutti("signal", "partitions", "a/in", "--rerun", "--yes").stdout)[
+            "restarted"
+        ]
+        == []
     )
     assert (
         "are for dates"
         in node.tutti(
-            "partitions", "a/in", "--run", "all", "--to", "2025-1-1", "--yes", code=None
+            "signal", "partitions", "a/in", "--run", "all", "--to", "2025-1-1", "--yes", code=None
         ).stderr
     )
-    node.tutti("partitions", "a/in", "--run", "missing", "--yes")
+    node.tutti("signal", "partitions", "a/in", "--run", "missing", "--yes")
     assert values(node, "absent", 3, "day") == [(DAYS[0],), (DAYS[2],), (DAYS[1],)]
 
 
@@ -357,7 +368,9 @@ def test_restarts_continue_with_the_dates_that_depend_on_a_repaired_one(node, tm
         (tmp_path / day).write_text("10")
         send(node, "t/in", f"corrected-{day}", day=day)
     assert [state for _, _, state in stale(node, "signal:t/in")] == ["ready", *["waiting"] * 5]
-    restarted = json.loads(node.tutti("partitions", "t/in", "--rerun", "--yes").stdout)["restarted"]
+    restarted = json.loads(node.tutti("signal", "partitions", "t/in", "--rerun", "--yes").stdout)[
+        "restarted"
+    ]
     assert sorted(restarted) == [
         f"{name}/{number}" for name in ("chart", "total") for number in (1, 2, 3)
     ]
@@ -398,12 +411,12 @@ def test_a_run_refreshes_only_the_undeclared_parts_that_it_announces(node, name,
     push(node, f"{name}-sum", {"wait_for": {name: DAY}, "announce": {f"{name}/sum": DAY}}, day="0")
     run_days(node, f"{name}-sum", DAYS[:1])
     assert states(node, name) == states(node, f"{name}/sum") == {DAYS[0]: state}
-    node.tutti("partitions", name, "--rerun", "--yes", code=int(state == "stale"))
+    node.tutti("signal", "partitions", name, "--rerun", "--yes", code=int(state == "stale"))
     if name == "recounted":
         send(node, name, day=DAYS[0], region="us")
     else:
         push_parts(runs[0])
-    node.tutti("partitions", name, "--run", "stale", "--yes")
+    node.tutti("signal", "partitions", name, "--run", "stale", "--yes")
     assert states(node, name) == states(node, f"{name}/sum") == {DAYS[0]: "present"}
 
 

@@ -50,7 +50,7 @@ def reason(node, workflow_id, instance, step_id):
 
 def stored(node, yaml):
     """The workflow in its JSON form."""
-    return json.loads(node.tutti("convert", node.file(yaml)).stdout)["workflow"]
+    return json.loads(node.tutti("workflow", "convert", node.file(yaml)).stdout)["workflow"]
 
 
 def warnings(node, yaml):
@@ -65,7 +65,7 @@ def test_the_examples_validate_without_warnings(node):
 
 
 def test_example_sessions(node):
-    node.tutti("signal", "web/clicks", "-p", "day=2026-03-01")
+    node.tutti("signal", "send", "web/clicks", "-p", "day=2026-03-01")
     node.tutti("run", EXAMPLES / "sessions.yaml", "-p", run_ts("2026-03-02T01:00"))
     assert (
         log(node, "sessions", 1, "build")
@@ -488,7 +488,7 @@ go: now
 
 def test_a_step_waits_for_its_previous_run(node):
     node.push(workflow("past-waits", PAST))
-    node.tutti("signal", "past-waits", "-p", "go=now")
+    node.tutti("signal", "send", "past-waits", "-p", "go=now")
     node.tutti("run", "past-waits", "-p", "go=later", "--detach")
     node.tutti("run", "past-waits", "--detach")
     node.tutti("run", "past-waits", "--detach")
@@ -498,7 +498,7 @@ def test_a_step_waits_for_its_previous_run(node):
         assert waiting["reason"] == "previous_run" and f"run {instance - 1} " in waiting["message"]
     node.ok("PUT", "/workflows/past-waits/instances/3/steps/totals/actions/bypass", {})
     await_run(node, "past-waits", 3, "SUCCEEDED")
-    node.tutti("signal", "past-waits", "-p", "go=later")
+    node.tutti("signal", "send", "past-waits", "-p", "go=later")
     await_run(node, "past-waits", 2, "SUCCEEDED")
     first, second = (
         step(node, "past-waits", instance, "totals")["runtime_state"] for instance in (1, 2)
@@ -508,7 +508,7 @@ def test_a_step_waits_for_its_previous_run(node):
 
 def test_a_step_fails_until_its_previous_run_is_repaired(node):
     node.push(workflow("past-fails", PAST))
-    node.tutti("signal", "past-fails", "-p", "go=now")
+    node.tutti("signal", "send", "past-fails", "-p", "go=now")
     node.tutti("run", "past-fails", "-p", "ok=false", code=1)
     node.tutti("run", "past-fails", code=1)
     assert (
@@ -517,7 +517,7 @@ def test_a_step_fails_until_its_previous_run_is_repaired(node):
     )
     # Runs with a date do not depend on those without one.
     node.tutti("backfill", "past-fails", "--from", "2026-01-01", "--to", "2026-01-02", "--wait")
-    node.tutti("skip", "past-fails", "1", "totals")
+    node.tutti("step", "skip", "past-fails", "1", "totals")
     await_run(node, "past-fails", 1, "SUCCEEDED")
     node.tutti("restart", "past-fails", "2")
     await_run(node, "past-fails", 2, "SUCCEEDED")
@@ -581,26 +581,26 @@ jobs:
 
 def test_a_queued_restart_keeps_the_step_that_it_has_completed(node):
     node.push(workflow("past-kept", QUEUED_PAST))
-    node.tutti("signal", "past-kept", "-p", "go=now")
+    node.tutti("signal", "send", "past-kept", "-p", "go=now")
     node.tutti("run", "past-kept", "-p", "ok=false", code=1)
     node.tutti("run", "past-kept", "-p", "go=later", "--detach")
     await_step(node, "past-kept", 2, "gate", "WAITING_FOR_SIGNALS")
     node.tutti("restart", "past-kept", "1")
-    node.tutti("signal", "past-kept", "-p", "go=later")
+    node.tutti("signal", "send", "past-kept", "-p", "go=later")
     await_run(node, "past-kept", 2, "SUCCEEDED")
 
 
 def test_a_step_waits_for_a_queued_restart_that_will_get_a_slot(node):
     node.push(workflow("past-queued", PAST))
-    node.tutti("signal", "past-queued", "-p", "go=now")
+    node.tutti("signal", "send", "past-queued", "-p", "go=now")
     node.tutti("run", "past-queued", "-p", "ok=false", code=1)
     node.tutti("run", "past-queued", "-p", "go=later", "--detach")
     await_step(node, "past-queued", 2, "gate", "WAITING_FOR_SIGNALS")
-    node.tutti("pause", "past-queued")
-    node.tutti("skip", "past-queued", "1", "totals")
-    node.tutti("signal", "past-queued", "-p", "go=later")
+    node.tutti("workflow", "pause", "past-queued")
+    node.tutti("step", "skip", "past-queued", "1", "totals")
+    node.tutti("signal", "send", "past-queued", "-p", "go=later")
     await_step(node, "past-queued", 2, "totals", "WAITING_FOR_SIGNALS")
-    node.tutti("resume", "past-queued")
+    node.tutti("workflow", "resume", "past-queued")
     await_run(node, "past-queued", 2, "SUCCEEDED")
 
 
@@ -657,7 +657,7 @@ jobs:
     )
     assert log(node, "job-hook", 1, "load_on_failure") == "load: login ***\ndisk \u2019full\u2019"
     await_step(node, "job-hook", 1, "load_on_failure_2", "FATALLY_FAILED")
-    node.tutti("signal", "job-hook/go")
+    node.tutti("signal", "send", "job-hook/go")
     await_run(node, "job-hook", 1, "SUCCEEDED")
     assert node.call("GET", "/workflows/job-hook/instances/1/steps/load_on_success").status == 404
 

@@ -318,7 +318,7 @@ def test_a_python_step_survives_the_member_of_its_executor_and_both_losses_need_
         executor.name
     ]
     assert [item["subject"] for item in attention(survivor, "member")] == [f"node {number}"]
-    assert "was lost without a drain" in survivor.tutti("attention", "-o", "text", code=None).stdout
+    assert "was lost without a drain" in survivor.tutti("status", "-o", "text", code=None).stdout
     assert metric(survivor, "tutti_executors_lost") == 1
 
 

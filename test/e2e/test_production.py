@@ -126,7 +126,9 @@ def test_the_doctor_lists_unsafe_defaults_and_its_remedies_work(tmp_path):
     try:
         remedies = {
             found["check"]: found["remedy"]
-            for found in json.loads(node.tutti("doctor", "-o", "json", code=1).stdout)["findings"]
+            for found in json.loads(node.tutti("admin", "doctor", "-o", "json", code=1).stdout)[
+                "findings"
+            ]
         }
         assert set(remedies) == {
             "expiry",
@@ -147,11 +149,15 @@ def test_the_doctor_lists_unsafe_defaults_and_its_remedies_work(tmp_path):
         node.stop()
         node = Node(tmp_path, *node.options)
         eventually(
-            lambda: node.tutti("doctor", "--ignore", ",".join(remedies), code=None).returncode == 0
+            lambda: (
+                node.tutti("admin", "doctor", "--ignore", ",".join(remedies), code=None).returncode
+                == 0
+            )
         )
-        node.tutti("doctor", *(f"--ignore={check}" for check in remedies))
+        node.tutti("admin", "doctor", *(f"--ignore={check}" for check in remedies))
         assert (
-            "unknown check 'backups'" in node.tutti("doctor", "--ignore", "backups", code=4).stderr
+            "unknown check 'backups'"
+            in node.tutti("admin", "doctor", "--ignore", "backups", code=4).stderr
         )
     finally:
         node.stop()

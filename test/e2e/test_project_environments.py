@@ -291,7 +291,13 @@ def test_an_old_server_gets_no_request_that_it_would_apply_to_production(
         assert (
             "too old"
             in tutti_at(
-                tmp_path, "pause", "sales.daily", code=None, TUTTI_SERVER=old.url, TUTTI_ENV="pr-1"
+                tmp_path,
+                "workflow",
+                "pause",
+                "sales.daily",
+                code=None,
+                TUTTI_SERVER=old.url,
+                TUTTI_ENV="pr-1",
             ).stderr
         )
         assert old.changes == []

@@ -396,7 +396,7 @@ def test_the_lists_of_a_member_have_the_project_and_what_others_share(node, team
     for name in [*names, f"{team}x.hidden"]:
         properties = {"access_control": {"view": [f"group:BI-{team}"]}} if name == names[0] else {}
         node.ok("POST", "/workflows", definition(name, properties=properties))
-        node.tutti("pause", name)
+        node.tutti("workflow", "pause", name)
     assert [row["workflow_id"] for row in member.get(f"/workflows?q={team}")["elements"]] == names
     command = ["attention", "--match", team, "-n", "2", "-o", "json"]
     first = json.loads(node.tutti(*command, "--all", token=member.token).stdout)

@@ -205,7 +205,7 @@ def test_a_failure_has_the_traceback_without_our_frames_and_secrets(node, call, 
     assert traceback.endswith("RuntimeError: boom ***\n")
     assert "/tutti/" not in traceback
     assert "RuntimeError: boom *** (warm_jobs.py:" in run.timeline()
-    assert "raise RuntimeError(" in node.tutti("errors", run.name).stdout
+    assert "raise RuntimeError(" in node.tutti("run", "errors", run.name).stdout
 
 
 def test_a_long_error_is_shortened_and_keeps_its_location(node, call):
@@ -223,7 +223,7 @@ def test_tutti_errors_shows_the_traceback_of_a_loop(node, call):
         ),
         code=1,
     )
-    assert node.tutti("errors", "looped").stdout.count("raise RuntimeError(") == 1
+    assert node.tutti("run", "errors", "looped").stdout.count("raise RuntimeError(") == 1
 
 
 def test_errors_that_cannot_be_retried(node, call):

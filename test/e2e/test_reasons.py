@@ -228,7 +228,7 @@ def test_each_wait_has_its_reason(node):
         await_reason(node, "waiting", step, reason)
     start_instance(node, "waiting")
     await_reason(node, "waiting", None, "queued", instance=2)
-    node.tutti("pause", "waiting")
+    node.tutti("workflow", "pause", "waiting")
     await_reason(node, "waiting", None, "workflow_paused", instance=2)
     node.tutti("stop", "waiting", 1)
     await_reason(node, "waiting", None, "stopped")

@@ -65,5 +65,5 @@ def test_waiting_steps_hold_no_slot_and_survive_a_crash(start_node):
     node = start_node(*node.options, folder=node.folder)
     for run in runs:
         run.node = node
-        node.tutti("retry", *run.words)
+        node.tutti("step", "retry", *run.words)
         assert run.log() == "1\n2\n"

@@ -139,9 +139,9 @@ def test_the_strict_format_has_defaults_and_computed_requests(node):
 )
 def test_the_only_entry_of_a_setting_can_be_an_expression(node, setting, entry):
     text = "tutti: 1\n" + definition("only", [job(":", **{setting: {f"!{entry}": "'8'"}})])
-    stored = json.loads(node.tutti("convert", node.file(text)).stdout)["workflow"]["steps"][0][
-        "step"
-    ]["params"][setting]
+    stored = json.loads(node.tutti("workflow", "convert", node.file(text)).stdout)["workflow"][
+        "steps"
+    ][0]["step"]["params"][setting]
     assert stored["value"][entry]["expression"] == "'8'"
 
 

@@ -72,7 +72,7 @@ def test_params_for_an_iteration_reach_its_steps_or_give_a_cause(node):
     assert node.tutti("logs", "single/1/l[i=0]/a").stdout.strip() == '1 {"a":1}'
     restart(node, "single", "l[i=0]", "--from-beginning", "-p", "v=many")
     assert status_at_end(node, "single", 3) == "FAILED"
-    assert "cannot be used" in node.tutti("errors", "single", 1).stdout
+    assert "cannot be used" in node.tutti("run", "errors", "single", 1).stdout
     assert "cannot be used" in node.tutti("get", "single/1/l", "--failed").stdout
 
 

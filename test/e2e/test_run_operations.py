@@ -86,7 +86,7 @@ def test_retry_now_skips_the_backoff_and_uses_up_the_retry(node):
         summary(node, instance, waiting=True, waits_for="retry")["command"]
         == "tutti retry backoff 1 a"
     )
-    node.tutti("retry", "backoff", 1, "a")
+    node.tutti("step", "retry", "backoff", 1, "a")
     summary(node, instance, status="FAILED")
     assert node.get(f"{instance}/steps/a")["step_attempt_id"] == 2
 
@@ -110,7 +110,7 @@ def test_a_resume_can_discard_the_queue(node):
     push(node, "piled", {"job": {"id": "a", "type": "noop"}})
     node.ok("PUT", "/workflows/piled/actions/pause")
     queued = [start(node, "piled") for _ in range(3)]
-    node.tutti("resume", "piled", "--discard-queued")
+    node.tutti("workflow", "resume", "piled", "--discard-queued")
     for instance in queued:
         summary(node, instance, status="STOPPED")
     summary(node, start(node, "piled"), status="SUCCEEDED")

@@ -208,7 +208,7 @@ def test_triggers_and_the_errors_of_loops_and_children(server):
       subworkflow: {id: call, workflow_id: child, error: disk full}]}]}""",
         code=1,
     )
-    server.tutti("signal", "ready", "-p", "region=apac")
+    server.tutti("signal", "send", "ready", "-p", "region=apac")
     server.tutti("backfill", "child", "--from", "2025-01-01", "--to", "2025-01-01", "--wait")
     eventually(lambda: found(server, trigger="signal", param="region=apac") == [("listener", 1, 1)])
     settle(server)
@@ -303,7 +303,7 @@ def test_a_run_that_failed_to_start_is_found_by_its_message(server):
     server.push(
         'workflow: {id: bad, owner: ana, n: 1, "!x": "return 10 / n;", start_on: {go: {n: $n}}, jobs: [job: {id: a, type: noop}]}'
     )
-    server.tutti("signal", "go", "-p", "n=0")
+    server.tutti("signal", "send", "go", "-p", "n=0")
     message = eventually(
         lambda: [run["message"] for run in search(server, status="failed") if "message" in run]
     )[0]
@@ -371,7 +371,7 @@ def test_permissions_environments_and_secrets(tmp_path):
             assert set(re.findall('"workflow_id": "(.*?)"', text)) == {
                 "env--sales--branch.sales.daily"
             }
-        node.tutti("pause", "sales.daily", "--env", "branch")
+        node.tutti("workflow", "pause", "sales.daily", "--env", "branch")
         assert "environment=sales@branch" in node.get("/audit?q=pause")["elements"][0]["detail"]
     finally:
         node.stop()

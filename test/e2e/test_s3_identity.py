@@ -78,6 +78,7 @@ def test_a_role_serves_blobs_backups_and_restores(start_blobs, service, s3, buck
     back_up(blobs.node, f"{bucket}/saved-{kind}")
     summary = offline(
         tmp_path,
+        "admin",
         "restore",
         "--from",
         f"{bucket}/saved-{kind}",
@@ -96,6 +97,7 @@ def test_a_role_serves_blobs_backups_and_restores(start_blobs, service, s3, buck
 def test_the_variables_of_the_platform_name_the_endpoint(service, s3, bucket, tmp_path, kind):
     offline(
         tmp_path,
+        "admin",
         "restore",
         "--from",
         f"{bucket}/none",
@@ -109,9 +111,9 @@ def test_the_variables_of_the_platform_name_the_endpoint(service, s3, bucket, tm
 
 def test_a_role_is_not_used_unless_it_is_configured(service, s3, bucket, tmp_path):
     assert "s3-identity" in offline(
-        tmp_path, "restore", "--from", f"{bucket}/none", "--list", *s3.endpoint, code=4
+        tmp_path, "admin", "restore", "--from", f"{bucket}/none", "--list", *s3.endpoint, code=4
     )
-    offline(tmp_path, "restore", "--from", f"{bucket}/none", "--list", *s3.access)
+    offline(tmp_path, "admin", "restore", "--from", f"{bucket}/none", "--list", *s3.access)
     assert not service.requests
 
 
@@ -166,6 +168,7 @@ def test_a_restore_outlasts_credentials_that_expire_while_it_is_throttled(
     s3.rule = throttle_and_expire
     offline(
         tmp_path,
+        "admin",
         "restore",
         "--from",
         f"{bucket}/none",

@@ -117,7 +117,8 @@ def test_a_backup_copies_in_parallel_and_lists_what_it_has_after_a_restart(
     backup_after(node, time.time() * 1000)
     assert metric(node, "tutti_backup_pending_blobs") == 0
     assert (
-        offline(tmp_path, "verify", "s3://tutti/rate/saved", *s3.access)["blobs"] == len(VALUES) + 1
+        offline(tmp_path, "admin", "verify", "s3://tutti/rate/saved", *s3.access)["blobs"]
+        == len(VALUES) + 1
     )
 
 
@@ -173,6 +174,7 @@ def test_only_transient_errors_are_retried(saved, s3, tmp_path, status, code, is
     s3.rule = lambda _: len(s3.requests) == 1 and (status, code)
     output = offline(
         tmp_path,
+        "admin",
         "restore",
         "--from",
         "s3://tutti/saved",
@@ -215,7 +217,14 @@ def test_a_restore_finds_the_newest_backup_after_empty_pages_of_a_listing(start_
     s3.page_size, s3.rule = 1, empty_page
     assert (
         offline(
-            tmp_path, "restore", "--from", "s3://tutti/pages/saved", "--data", "data", *s3.access
+            tmp_path,
+            "admin",
+            "restore",
+            "--from",
+            "s3://tutti/pages/saved",
+            "--data",
+            "data",
+            *s3.access,
         )["name"]
         == names[-1]
     )
@@ -224,7 +233,14 @@ def test_a_restore_finds_the_newest_backup_after_empty_pages_of_a_listing(start_
         b"<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>",
     )
     assert "incomplete listing" in offline(
-        tmp_path, "restore", "--from", "s3://tutti/pages/saved", "--list", *s3.access, code=3
+        tmp_path,
+        "admin",
+        "restore",
+        "--from",
+        "s3://tutti/pages/saved",
+        "--list",
+        *s3.access,
+        code=3,
     )
 
 
@@ -251,13 +267,21 @@ def test_a_restore_reaches_s3_through_a_proxy(saved, s3, minio, tmp_path):
 def test_a_failed_restore_leaves_nothing_and_can_be_repeated(saved, s3, tmp_path):
     s3.rule = lambda request: saved.names[5] in request.path and (403, "AccessDenied")
     assert saved.names[5] in offline(
-        tmp_path, "restore", "--from", "s3://tutti/saved", "--data", "data", *s3.access, code=3
+        tmp_path,
+        "admin",
+        "restore",
+        "--from",
+        "s3://tutti/saved",
+        "--data",
+        "data",
+        *s3.access,
+        code=3,
     )
     assert not list((tmp_path / "data").iterdir())
     s3.rule = lambda _: None
-    assert offline(tmp_path, "restore", "--from", "s3://tutti/saved", "--data", "data", *s3.access)[
-        "blobs"
-    ] == len(VALUES)
+    assert offline(
+        tmp_path, "admin", "restore", "--from", "s3://tutti/saved", "--data", "data", *s3.access
+    )["blobs"] == len(VALUES)
 
 
 def test_a_bucket_with_object_lock_takes_blobs_and_backups(start_node, s3, minio, tmp_path):
@@ -269,7 +293,7 @@ def test_a_bucket_with_object_lock_takes_blobs_and_backups(start_node, s3, minio
     minio.request("PUT", "locked?object-lock=", "--data", rule)
     node = start_with_values(start_node, "--blob-store", "s3://locked/live", *s3.access, count=2)
     back_up(node, "s3://locked/saved")
-    assert offline(tmp_path, "verify", "s3://locked/saved", *s3.access)["blobs"] == 2
+    assert offline(tmp_path, "admin", "verify", "s3://locked/saved", *s3.access)["blobs"] == 2
     # Amazon S3 requires the header there; MinIO only checks it.
     assert {
         request.headers["Content-MD5"]
@@ -328,7 +352,7 @@ def test_a_backup_that_cannot_delete_expired_sets_fails_and_says_that_it_was_wri
         "s3://tutti/kept/saved",
         lambda done: done.returncode == 4 and "was written, but expired" in done.stderr,
     )
-    assert offline(tmp_path, "verify", "s3://tutti/kept/saved", *s3.access)["blobs"] == 1
+    assert offline(tmp_path, "admin", "verify", "s3://tutti/kept/saved", *s3.access)["blobs"] == 1
 
 
 @pytest.mark.parametrize("encryption", ["default", "AES256", "aws:kms"])

@@ -116,7 +116,7 @@ def test_the_blob_store_and_the_backups_have_their_own_settings(start_node, mini
             *s3.access,
         )
         assert "profile [typo]" in offline(
-            tmp_path, "verify", offsite.replace("=offsite", "=typo"), code=4
+            tmp_path, "admin", "verify", offsite.replace("=offsite", "=typo"), code=4
         )
         assert signed_for(other.requests) == {
             ("offsite.localhost", keys["AccessKeyId"], "eu-north-1")
@@ -277,7 +277,9 @@ def test_objects_stay_in_a_prefix_that_includes_the_settings(start_node, minio, 
     )
     backups.append(back_up(node, saved)["name"])
     for name in backups:
-        assert name in str(offline(tmp_path, "restore", "--from", saved, "--list", *s3.access))
+        assert name in str(
+            offline(tmp_path, "admin", "restore", "--from", saved, "--list", *s3.access)
+        )
 
 
 @pytest.mark.parametrize("case", ["denied", "relative", "long"])

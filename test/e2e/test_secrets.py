@@ -207,9 +207,9 @@ def test_params_never_become_references(node):
 
 def test_references_survive_a_conversion(node):
     push_job(node, "converted", env=PASSWORD, script="ls")
-    as_json = node.tutti("convert", "workflow.yaml").stdout
-    as_yaml = node.tutti("convert", node.file(as_json, "w.json")).stdout
-    again = json.loads(node.tutti("convert", node.file(as_yaml)).stdout)
+    as_json = node.tutti("workflow", "convert", "workflow.yaml").stdout
+    as_yaml = node.tutti("workflow", "convert", node.file(as_json, "w.json")).stdout
+    again = json.loads(node.tutti("workflow", "convert", node.file(as_yaml)).stdout)
     assert again["workflow"]["steps"][0]["step"]["secrets"] == PASSWORD
 
 

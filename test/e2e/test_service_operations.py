@@ -20,7 +20,7 @@ def node(tmp_path_factory):
 def connect(tmp_path):
     services = []
 
-    def start(node, name="shop", grant=("admin", "cluster"), edition=2):
+    def start(node, name="shop", grant=("admin", "cluster")):
         services.append(
             Service(
                 [node.port],
@@ -199,8 +199,8 @@ def test_logs_files_and_large_results_arrive_whole(node, connect, service):
 
 
 def test_an_event_has_one_identity_in_all_clients(node, service):
-    node.tutti("signal", "same", "-p", "day=1")
-    node.tutti("signal", "same", "-p", "day=1", "--id", "a")
+    node.tutti("signal", "send", "same", "-p", "day=1")
+    node.tutti("signal", "send", "same", "-p", "day=1", "--id", "a")
     sent = [
         service.ask("signal", name="same", params={"day": 1}, request_id=name)
         for name in ("", "a", "b", "b")

@@ -329,7 +329,7 @@ def test_strings_of_edition_1_have_references(service):
 
 
 def test_hard_values_arrive_unchanged(node, connect):
-    service = connect([node], admit(node, "shop"), edition=2)
+    service = connect([node], admit(node, "shop"))
     params, outputs = (
         {f"{prefix}{number}": value for number, value in enumerate(VALUES.values())}
         for prefix in ("in", "out")

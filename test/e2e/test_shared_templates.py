@@ -19,7 +19,7 @@ def node(tmp_path_factory):
     started.stop()
 
 
-def document(kind, name, jobs, keys="", edition=2):
+def document(kind, name, jobs, keys=""):
     return f"tutti: {edition}\n{kind}:\n  id: {name}\n  {keys}\n  jobs: [{jobs}]\n"
 
 
@@ -215,11 +215,11 @@ def test_commands_name_a_job_as_call_and_job(node):
         return output
 
     text("run", "load", code=1)
-    assert "load/1/call/audit: FATALLY_FAILED" in text("errors", "load")
+    assert "load/1/call/audit: FATALLY_FAILED" in text("run", "errors", "load")
     assert "call/audit: The process ended" in text("why", "load", 1)
     assert text("logs", "load", 1, "call/audit") == "checked\n"
     assert text("logs", "load", 1, "call") == "[call/audit] checked\n"
-    assert "call/write" in text("files", "load", 1)
+    assert "call/write" in text("run", "files", "load", 1)
     push(node, document("template", "audited", jobs.replace("exit 3", "true"), "dag: sequential"))
     assert "keeps its revision" in text("restart", "load", 1, "--dry-run")
     restart = ("restart", "load", 1, "call/audit", "--version", "latest")
@@ -229,7 +229,7 @@ def test_commands_name_a_job_as_call_and_job(node):
         "RUN",
     ]
     text(*restart, "--plan", plan["plan_id"])
-    text("watch", "load", 1)
+    text("run", "watch", "load", 1)
 
 
 def test_a_project_names_its_own_signal_and_validates_without_a_server(node):
@@ -248,7 +248,7 @@ def test_a_project_names_its_own_signal_and_validates_without_a_server(node):
         "job: {id: read, type: shell, script: cat f, input_files: {f: call/a/f}}"
     )
     team.deploy({"w.yaml": document("workflow", f"{team.name}.load", jobs, "dag: sequential")})
-    assert "call/a" in team.tutti("usages", "signal", f"{team.name}/orders")
+    assert "call/a" in team.tutti("signal", "usages", f"{team.name}/orders")
     team.tutti("validate", "--strict", team.directory)
 
 
@@ -347,7 +347,8 @@ def test_maestros_form_warns_in_edition_1_and_fails_in_edition_2(node):
     node.tutti("template", "delete", "old", "--force")
     node.tutti("run", "e1", code=1)
     assert (
-        "job template [old]: it does not exist" in node.tutti("errors", "e1", "-o", "text").stdout
+        "job template [old]: it does not exist"
+        in node.tutti("run", "errors", "e1", "-o", "text").stdout
     )
 
 
@@ -432,7 +433,7 @@ def test_a_restart_overrides_a_whole_reference_with_the_same_type(node):
     push(node, document("workflow", "overridden", job, "params: {n: 5, w: x}"))
     node.tutti("run", "overridden", code=1)
     node.tutti("restart", "overridden", 1, "a", "-p", "m=7", "-p", "word=07")
-    node.tutti("watch", "overridden", 1)
+    node.tutti("run", "watch", "overridden", 1)
 
 
 @pytest.mark.parametrize(

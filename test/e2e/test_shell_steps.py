@@ -60,7 +60,7 @@ def test_lines_can_be_read_at_once_and_have_their_times(node, tmp_path):
     eventually(lambda: node.call("GET", attempt("times") + "/logs").json.get("text") == "one\n")
     between = time.time() * 1000
     (tmp_path / "go").touch()
-    node.tutti("watch", "times")
+    node.tutti("run", "watch", "times")
     one, two = node.get(attempt("times") + "/logs?times=true")["times"]
     assert one <= between < two
     used = node.get(attempt("times"))["process"]
@@ -91,7 +91,7 @@ def test_logs_and_outputs_of_earlier_runs_are_in_reach_after_a_restart(node, tmp
     )
     (tmp_path / "mended").write_text("fine\n")
     node.tutti("restart", "again", 1)
-    node.tutti("watch", "again")
+    node.tutti("run", "watch", "again")
     assert node.tutti("logs", "again/1/a").stdout == "5 rows\n"
     assert node.tutti("logs", "again/1/b").stdout == "fine\n"
     assert "No such file" in node.tutti("logs", "again/1/b", "--run", 1).stderr
@@ -110,8 +110,8 @@ def test_why_names_the_steps_that_have_the_slots(start_node):
     eventually(lambda: node.get("/node")["waiting_steps"] == 1)
     assert "1 of 1 process slots are in use by wild/1/a" in node.tutti("why", "hello").stdout
     freed = time.time() * 1000
-    node.tutti("kill", "wild", 1)
-    node.tutti("watch", "hello")
+    node.tutti("stop", "--kill", "wild", 1)
+    node.tutti("run", "watch", "hello")
     assert node.get(attempt("hello"))["runtime_state"]["execute_time"] >= freed
     eventually(
         lambda: node.get("/node")["process_slots_taken"] == node.get("/node")["waiting_steps"] == 0
@@ -147,7 +147,7 @@ def test_quick_steps_run_exactly_once_while_the_node_is_killed(start_node, tmp_p
         eventually(lambda count=count: len(ran.read_text().split()) >= count)
         node.stop(signal.SIGKILL)
         node = start_node(folder=node.folder)
-    node.tutti("watch", "many")
+    node.tutti("run", "watch", "many")
     assert sorted(map(int, ran.read_text().split())) == list(range(400))
 
 

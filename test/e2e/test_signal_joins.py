@@ -17,8 +17,8 @@ def test_why_lists_the_events_that_wait_for_the_other_signals(node):
         ]
 
     assert waiting() == []
-    node.tutti("signal", "clicks", "-p", "day=1")
+    node.tutti("signal", "send", "clicks", "-p", "day=1")
     assert "[clicks] with day=1" in eventually(waiting)[0]
-    node.tutti("signal", "users", "-p", "day=1")
+    node.tutti("signal", "send", "users", "-p", "day=1")
     eventually(lambda: node.call("GET", "/workflows/join/instances/1").status == 200)
     assert waiting() == []

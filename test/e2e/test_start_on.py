@@ -387,6 +387,14 @@ def test_a_selected_day_runs_again_if_its_run_has_failed_after_the_write(node):
     assert (
         ": 1 failed"
         in node.tutti(
-            "partitions", "checked", "--run", "all", "--select", "2026-01-05", "-o", "text"
+            "signal",
+            "partitions",
+            "checked",
+            "--run",
+            "all",
+            "--select",
+            "2026-01-05",
+            "-o",
+            "text",
         ).stdout
     )

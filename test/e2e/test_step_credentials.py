@@ -139,7 +139,7 @@ def test_a_token_expires_for_others_and_lasts_here_until_its_step_ends(node):
     with pytest.raises(jwt.ExpiredSignatureError):
         claims_of(node, token, leeway=0)
     assert (announce(node, token), announce(node, token, "foreign")) == (200, 403)
-    fresh = node.tutti("step-token", "--audience", "warehouse", token=token).stdout.strip()
+    fresh = node.tutti("step", "token", "--audience", "warehouse", token=token).stdout.strip()
     assert claims_of(node, fresh, "warehouse")["exp"] > claims["exp"]
     head, _, signature = token.split(".")
     changed = jwt.utils.base64url_encode(json.dumps(claims | {"sub": "ana"}).encode()).decode()

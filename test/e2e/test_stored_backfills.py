@@ -162,9 +162,9 @@ def check_each_day_ran_once(node, name, count):
 def test_a_backfill_continues_after_a_crash(start_node):
     node = start_node()
     push(node, "crash")
-    node.tutti("pause", "crash")
+    node.tutti("workflow", "pause", "crash")
     january(node, "crash", 31)
-    node.tutti("resume", "crash")
+    node.tutti("workflow", "resume", "crash")
     node.stop(signal.SIGKILL)
     check_each_day_ran_once(start_node(folder=node.folder), "crash", 31)
 

@@ -195,7 +195,7 @@ def test_generated_scripts_print_the_same_after_a_conversion(node):
     for instance, (style, is_flow) in enumerate([("|", False), ("'", False), ('"', True)]):
         path = node.file("# Generated\n" + dump(document, style, is_flow))
         node.tutti("run", path, "-p", "RUN_DATE=20260105")
-        node.tutti("convert", "--to", "strict", "--write", path)
+        node.tutti("workflow", "convert", "--to", "strict", "--write", path)
         assert "tutti: 1" in path.read_text()
         node.tutti("run", path, "-p", "RUN_DATE=20260105")
         for i in range(12):
@@ -209,7 +209,7 @@ def test_generated_scripts_print_the_same_after_a_conversion(node):
 def test_a_file_that_cannot_be_converted_is_left_alone(node):
     text = "workflow:\n  id: w\n  x: 1\n  jobs:\n    - job: {id: a, type: shell, interpreter: python3, script: print($x)}\n"
     path = node.file(text)
-    done = node.tutti("convert", "--to", "strict", "--write", path, code=None)
+    done = node.tutti("workflow", "convert", "--to", "strict", "--write", path, code=None)
     assert done.returncode != 0
     assert ":5:" in done.stderr
     assert "read the environment variable x" in done.stderr
@@ -236,7 +236,7 @@ def test_an_invalid_file_setting_is_an_error_only_in_the_strict_format(node, set
     assert "ordinary param" in node.tutti("validate", node.file(text)).stderr
     assert (
         "cannot convert step [second]"
-        in node.tutti("convert", "--to", "strict", node.file(text), code=4).stderr
+        in node.tutti("workflow", "convert", "--to", "strict", node.file(text), code=4).stderr
     )
     for command in ("validate", "push"):
         assert ":8:" in node.tutti(command, node.file("tutti: 1\n" + text), code=4).stderr
@@ -246,14 +246,14 @@ def test_a_conversion_does_not_warn_about_a_bundle(node):
     path = node.file(
         "workflow: {id: w, jobs: [job: {id: a, type: shell, command: x, bundle: ./dbt}]}"
     )
-    assert node.tutti("convert", "--to", "strict", path).stderr == ""
+    assert node.tutti("workflow", "convert", "--to", "strict", path).stderr == ""
 
 
 def test_a_conversion_warns_about_the_empty_strings_of_a_notebook(node):
     path = node.file(
         "workflow: {id: w, region: '', jobs: [job: {id: a, notebook: {input_path: a.ipynb}}]}"
     )
-    assert "empty string" in node.tutti("convert", "--to", "strict", path).stderr
+    assert "empty string" in node.tutti("workflow", "convert", "--to", "strict", path).stderr
 
 
 def test_a_yaml_file_can_start_with_a_brace(node):
@@ -261,7 +261,7 @@ def test_a_yaml_file_can_start_with_a_brace(node):
     for form in (
         text,
         json.dumps(yaml.safe_load(text)),
-        node.tutti("convert", "--to", "json", node.file(text)).stdout,
+        node.tutti("workflow", "convert", "--to", "json", node.file(text)).stdout,
     ):
         node.push(form)
 
@@ -300,7 +300,7 @@ def maps_in(value):
 
 def check_schema_agreement(node, extra):
     """Adds `extra` to each map of the document in turn."""
-    schema = json.loads(node.tutti("schema", "--strict").stdout)
+    schema = json.loads(node.tutti("workflow", "schema", "--strict").stdout)
     assert schema == node.get("/schemas/workflow?strict=true")
     jsonschema.Draft7Validator.check_schema(schema)
     validator = jsonschema.Draft7Validator(schema)
@@ -332,7 +332,9 @@ def test_the_schema_and_the_reader_agree_on_an_unknown_key_in_every_map(node):
 
 
 def test_the_schema_rejects_the_combinations_that_the_reader_rejects(node):
-    validator = jsonschema.Draft7Validator(json.loads(node.tutti("schema", "--strict").stdout))
+    validator = jsonschema.Draft7Validator(
+        json.loads(node.tutti("workflow", "schema", "--strict").stdout)
+    )
     hook = "on_exit: {mail: a@example.com}"
     for keys in [
         "schedule: {cron: '@daily', every: 1h}",

@@ -15,7 +15,7 @@ def test_a_large_backfill_follows_its_queue_through_a_kill_a_stop_and_a_resume(s
     options = ("--queued-starts-max", 10)
     node = start_node(*options)
     push_hourly(node)
-    node.tutti("pause", "hourly")
+    node.tutti("workflow", "pause", "hourly")
     started = tutti(node, "backfill", "hourly", *hours(10_001))
     assert (started["counts"]["queued"], len(started["runs"]), started["has_more"]) == (
         10_001,
@@ -35,7 +35,7 @@ def test_a_large_backfill_follows_its_queue_through_a_kill_a_stop_and_a_resume(s
     assert tutti(node, "backfill", "hourly", "--resume", 1)["started"] == 10_001
     node.stop(signal.SIGKILL)
     node = start_node(*options, folder=node.folder)
-    node.tutti("resume", "hourly")
+    node.tutti("workflow", "resume", "hourly")
     eventually(lambda: newest(node)["counts"]["done"] >= 20)
     runs = tutti(node, "backfill", "hourly", "--stop", 1)["runs"]
     assert [run["workflow_instance_id"] for run in runs[:20]] == list(range(11, 31))
@@ -105,7 +105,9 @@ def test_what_the_previous_release_could_do_works_during_an_upgrade(tmp_path):
         start(node, "reader", day="20250101")
         wait_for_runs(node, "reader", 1)
         send(node, "in", "again", day="20250101")
-        assert tutti(node, "partitions", "in", "--rerun", "--yes")["restarted"] == ["reader/1"]
+        assert tutti(node, "signal", "partitions", "in", "--rerun", "--yes")["restarted"] == [
+            "reader/1"
+        ]
         many = {"action": "pause", "workflows": [f"w{n}" for n in range(1001)]}
         assert node.call_once("POST", "/api/v3/bulk-actions", many, None).status == 503
     finally:

@@ -33,7 +33,15 @@ def test_a_withdrawal_makes_readers_stale_and_a_rerun_follows_the_table(node):
     def state(name):
         return (
             node.tutti(
-                "partitions", name, "--from", "2026-01-05", "--to", "2026-01-05", "-o", "text"
+                "signal",
+                "partitions",
+                name,
+                "--from",
+                "2026-01-05",
+                "--to",
+                "2026-01-05",
+                "-o",
+                "text",
             )
             .stdout.splitlines()[1]
             .split()[1]
@@ -72,11 +80,11 @@ def test_a_withdrawal_makes_readers_stale_and_a_rerun_follows_the_table(node):
             node.call("POST", "/partitions/actions/withdraw", request | {"params": params}).status
             == status
         )
-    node.tutti("partitions", "table:dwh/Orders", "--withdraw", "-p", "day=20260105")
+    node.tutti("signal", "partitions", "table:dwh/Orders", "--withdraw", "-p", "day=20260105")
     assert (state("table:dwh/orders"), state("table:dwh/mart")) == ("withdrawn", "stale")
     start(node, "load")
     wait_for_runs(node, "load", 2)
-    node.tutti("partitions", "workflow:load", "--run", "stale", "--yes")
+    node.tutti("signal", "partitions", "workflow:load", "--run", "stale", "--yes")
     assert state("table:dwh/mart") == "present"
 
 
@@ -144,7 +152,9 @@ def test_each_model_of_a_large_project_has_its_own_parents(node):
         for number, own in parents.items()
         for parent in own
     }
-    edges = json.loads(node.tutti("lineage", "table:dwh/m0", "--all", "-o", "json").stdout)["edges"]
+    edges = json.loads(
+        node.tutti("signal", "lineage", "table:dwh/m0", "--all", "-o", "json").stdout
+    )["edges"]
     assert {(edge["from"], edge["to"]) for edge in edges if edge["kind"] == "feeds"} == expected
     upstream = node.get(f"/lineage?focus=m0&cursor=D::dataset:db/m{count - 1}")["edges"]
     assert {(edge["from"], edge["to"]) for edge in upstream if edge["kind"] == "feeds"} == expected

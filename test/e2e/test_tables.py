@@ -58,7 +58,7 @@ def test_sql_reads_each_table_of_the_registry_and_shows_no_credential(node):
     )
     node.tutti("push", "shop")
     node.tutti("backfill", "shop.a", "--from", "2020-01-01", "--to", "2021-01-01", "--wait")
-    node.tutti("permits", "gpu", "3")
+    node.tutti("limit", "set", "gpu", "3")
 
     catalog = node.get("/shell/help")["value"]
     names = [
@@ -90,7 +90,7 @@ def test_sql_reads_each_table_of_the_registry_and_shows_no_credential(node):
 
 def test_a_stored_table_is_read_by_key_as_by_a_scan_and_a_large_value_fails_only_its_use(node):
     for name, value in (("a", "1"), ("a", "2"), ("ab", "é 50%")):
-        node.tutti("signal", name, "-p", f"x={value}")
+        node.tutti("signal", "send", name, "-p", f"x={value}")
     for condition, count in (
         ("signal = 'a'", 2),
         ("signal = 'a' or signal = 'a' and param = 'x' or signal = 'ab'", 3),

@@ -87,7 +87,7 @@ def test_a_rename_and_its_rollback_keep_dates_state_pause_and_callers(node, sett
     team.deploy(files)
     team.tutti("backfill", "PROJECT.old", *DAYS, "--wait")
     team.lead.ok("PUT", f"{old}/state?key=mark", {"value": 7})
-    team.tutti("pause", "PROJECT.old")
+    team.tutti("workflow", "pause", "PROJECT.old")
     files = (
         {"b.yaml": caller("by-new", "PROJECT.new")}
         | files
@@ -99,10 +99,10 @@ def test_a_rename_and_its_rollback_keep_dates_state_pause_and_callers(node, sett
     assert team.deploy(files, prune=True)["status"] == "UNCHANGED"
     assert node.get(f"{new}/overview")["paused"]
     assert team.lead.get(f"{new}/state?key=mark")["elements"][0]["value"] == 7
-    assert "by-new" in team.tutti("usages", "workflow", "PROJECT.new")
+    assert "by-new" in team.tutti("workflow", "usages", "PROJECT.new")
     for listing in (["ps", "--all"], ["runs", "PROJECT.old"]):
         assert f"{team.name}.new" in team.tutti(*listing, "-o", "text")
-    team.tutti("resume", "PROJECT.new")
+    team.tutti("workflow", "resume", "PROJECT.new")
     team.tutti("backfill", "PROJECT.new", *DAYS, "--wait")
     assert run_count(node, new) == 2
     team.deploy(files, environment="dev")
@@ -130,7 +130,7 @@ def test_pages_and_suggested_commands_have_the_new_id(team):
             "a.yaml": caller("caller", "PROJECT.new"),
         }
     )
-    team.tutti("pause", "PROJECT.new")
+    team.tutti("workflow", "pause", "PROJECT.new")
     for line in (
         "attention",
         "get ID 1",
@@ -359,10 +359,10 @@ def test_an_administrator_limits_the_tags_and_reads_the_audit_entries_of_the_pro
     other = Team(node)
     editor = User(node, "editor", f"edit project:{team.name}")
     for each in (team, other):
-        each.tutti("permits", "PROJECT/db", 2)
+        each.tutti("limit", "set", "PROJECT/db", 2)
         each.deploy({"a.yaml": flow("a")})
         each.run("a")
-    team.tutti("permits", "PROJECT/db", 3)
+    team.tutti("limit", "set", "PROJECT/db", 3)
     node.call(
         "POST", "/tag-permits", node.get(f"/tag-permits?tag={other.name}/db")
     ).require_success()
@@ -378,7 +378,7 @@ def test_an_administrator_limits_the_tags_and_reads_the_audit_entries_of_the_pro
         tag["tag"] for tag in editor.get(f"/tag-permits?project={team.name}&cursor=a")["elements"]
     ] == [f"{team.name}/db"]
     team.issue()
-    entries = json.loads(team.tutti("audit", "--project", team.name))["elements"]
+    entries = json.loads(team.tutti("admin", "audit", "--project", team.name))["elements"]
     assert {entry["path"].split("/")[-1] for entry in entries} == {
         "grants",
         "tag-permits",

@@ -92,7 +92,7 @@ def read_all(node, user, workflow, step):
 
 
 def test_no_response_contains_another_teams_data(node, hilda, sam):
-    node.tutti("permits", "gpu", 1)
+    node.tutti("limit", "set", "gpu", 1)
     gpu = {"tags": [{"name": "gpu"}]}
     secret = {"params": texts(salary=MARKER), "description": MARKER}
     hilda.push(f"hr.{MARKER}", worker_step(MARKER, "holder", **gpu), **secret)

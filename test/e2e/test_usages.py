@@ -81,8 +81,8 @@ def test_an_owner_learns_whose_workflows_depend_on_an_object_and_no_more(teams, 
         "uses": [],
     }
     assert not teams.sales.get(f"{path}&tag=private")["elements"]
-    assert "project:fin" in text(teams.sales, "usages", kind, SHARED[kind])
-    assert "private_" in text(teams.fin, "usages", kind, SHARED[kind])
+    assert "project:fin" in text(teams.sales, kind, "usages", SHARED[kind])
+    assert "private_" in text(teams.fin, kind, "usages", SHARED[kind])
     for user, count in ((teams.viewer, 1), (teams.stranger, int(kind == "template"))):
         page = user.get(path)
         assert (page.get("restricted_count", 0), "fin" in json.dumps(page)) == (count, False)
@@ -98,8 +98,11 @@ def test_lineage_crosses_teams_and_names_the_unblocked_steps(node, teams):
     assert unblocked == [
         {"workflow_id": "fin.report", "workflow_instance_id": 1, "step_id": "private_a"}
     ]
-    assert "fin.report/1 private_a" in node.tutti("lineage", "sales/orders", "-o", "text").stdout
-    assert "in run 1" in text(teams.fin, "usages", "signal", "sales/orders", "--event", 1)
+    assert (
+        "fin.report/1 private_a"
+        in node.tutti("signal", "lineage", "sales/orders", "-o", "text").stdout
+    )
+    assert "in run 1" in text(teams.fin, "signal", "usages", "sales/orders", "--event", 1)
     owned = teams.sales.get("/lineage?focus=sales/orders&affected=true&datasets=true")
     assert owned["affected"] == [
         {
@@ -113,7 +116,7 @@ def test_lineage_crosses_teams_and_names_the_unblocked_steps(node, teams):
     ]
     assert "private" not in json.dumps(owned)
     assert "project:fin" in text(teams.sales, "template", "usages", "sales.purge")
-    assert "cannot view" in text(teams.viewer, "lineage", "sales/orders")
+    assert "cannot view" in text(teams.viewer, "signal", "lineage", "sales/orders")
     used = teams.fin.get("/lineage?focus=fin.report")
     assert links(used) == {("signal:sales/orders", "awaited", "workflow:fin.report")}
     assert "last_event" not in json.dumps(used)
@@ -187,7 +190,7 @@ def test_remote_validation_warns_about_dangling_names(node):
     check = ("validate", "--strict", "--remote")
     warnings = node.tutti(*check, node.file(strict("parent", jobs))).stderr
     assert all(name in warnings for name in ("workflow [child]", "secret [key]", "connection [db]"))
-    parent = node.file(strict("parent", jobs, edition=2))
+    parent = node.file(strict("parent", jobs))
     assert node.tutti(*check, parent, code=None).returncode != 0
     node.ok("PUT", "/secrets?name=key", {"value": "a long value"})
     others = (
@@ -227,7 +230,7 @@ def test_a_prune_marks_a_dependent_and_an_environment_has_its_own(node):
     def users(*words):
         return [
             (one["workflow_id"], "inactive" in one)
-            for one in json.loads(node.tutti("usages", "secret", "shop/key", *words).stdout)[
+            for one in json.loads(node.tutti("secret", "usages", "shop/key", *words).stdout)[
                 "elements"
             ]
         ]

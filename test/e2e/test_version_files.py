@@ -29,7 +29,7 @@ from helpers import RATE
 def rate() -> int:
     return RATE
 
-@tutti.workflow(id="NAME", edition=2)
+@tutti.workflow(id="NAME")
 def flow() -> int:
     return rate()
 """

@@ -94,7 +94,9 @@ def test_a_loop_is_waiting_only_if_all_its_iterations_wait(node):
     eventually(lambda: node.get("/approvals?workflow=waits-partly")["elements"])
     assert "waiting" not in summary(node, instance, waits_for="iterations")
     eventually(
-        lambda: node.tutti("skip", "waits-partly/1/each[i=2]/nap", code=None).returncode == 0
+        lambda: (
+            node.tutti("step", "skip", "waits-partly/1/each[i=2]/nap", code=None).returncode == 0
+        )
     )
     summary(node, instance, waiting=True)
     node.tutti("stop", "waits-partly", 1)

@@ -192,7 +192,7 @@ def test_capacity_and_labels_hold_jobs_back_and_why_says_so(node):
     waiting = max(set(range(1, 11)) - {x["workflow_instance_id"] for x in jobs})
     assert "all 3 slots are in use" in node.tutti("why", flow.name, waiting).stdout
     assert [worker.own["worker"], flow.name, "1", "3", "3", "gpu,zone=eu"] in map(
-        str.split, node.tutti("workers", "-o", "text").stdout.splitlines()
+        str.split, node.tutti("admin", "workers", "-o", "text").stdout.splitlines()
     )
     assert len(worker.poll(reports=[ticket(x, status="succeeded") for x in jobs[:2]])["jobs"]) == 2
 

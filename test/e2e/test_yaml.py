@@ -69,8 +69,8 @@ def test_the_daily_etl_waits_loads_announces_and_tells_a_failure(start_node, lis
     params = ["-p", "day=20260105", "-p", f"chat_url=http://{address}/"]
     assert node.tutti("run", EXAMPLES / "daily-etl.yaml", "-d", *params).stderr == ""
     eventually(lambda: "db/orders" in node.tutti("why", "daily-etl", 1).stdout)
-    node.tutti("signal", "db/orders", "-p", "day=20260105")
-    node.tutti("watch", "daily-etl", 1)
+    node.tutti("signal", "send", "db/orders", "-p", "day=20260105")
+    node.tutti("run", "watch", "daily-etl", 1)
     assert printed(node, "daily-etl", "load") == "loaded 120 rows of 20260105"
     assert eventually(lambda: node.get("/signals?name=db/clean&first=1")["elements"])[0][
         "params"
@@ -162,7 +162,9 @@ def test_a_push_that_drops_a_trigger_says_so(node):
 
 def test_a_schedule_copied_from_a_web_page_is_one(node):
     done = node.tutti(
-        "convert", node.file(workflow("copied", "schedule: “30\u00a06 * * *”\ncountry: NO"))
+        "workflow",
+        "convert",
+        node.file(workflow("copied", "schedule: “30\u00a06 * * *”\ncountry: NO")),
     )
     assert json.loads(done.stdout)["workflow"]["time_triggers"] == [
         {"type": "CRON", "cron": "30 6 * * *"}
@@ -234,9 +236,9 @@ def test_the_signal_that_why_advises_ends_the_wait(node):
     )
     assert (
         'day="20260102"'
-        in node.tutti("signal", "db/text", "-p", 'day="20260102"', "-o", "text").stdout
+        in node.tutti("signal", "send", "db/text", "-p", 'day="20260102"', "-o", "text").stdout
     )
-    node.tutti("watch", "waits")
+    node.tutti("run", "watch", "waits")
 
 
 def test_a_watched_run_says_why_it_waits(node):
@@ -250,7 +252,7 @@ def test_a_watched_run_says_why_it_waits(node):
     ):
         try:
             eventually(lambda: "waiting for signal [db/late]" in said.read_text())
-            node.tutti("signal", "db/late")
+            node.tutti("signal", "send", "db/late")
             assert watch.wait(PATIENCE) == 0
         finally:
             watch.kill()
@@ -287,7 +289,7 @@ def test_a_slip_in_json_gets_one_plain_line(node, triggers, told):
 
 def test_the_command_line_understands_what_people_type(node):
     for server in [node.address, node.url + "/api/v3/"]:
-        node.tutti("ps", "-s", server)
+        node.tutti("runs", "--active", "-s", server)
     assert "did you mean 'runs --active'" in node.tutti("top", code=2).stderr
 
 
@@ -311,7 +313,7 @@ def test_an_editor_learns_mistakes_hints_and_changes_with_their_places(node):
     } in changed["changes"]
     assert len(changed["warnings"]) == 1
     assert check(workflow("edited", "timeout: 500d"))["errors"][0]["line"] == 4
-    assert node.get("/schemas/workflow") == json.loads(node.tutti("schema").stdout)
+    assert node.get("/schemas/workflow") == json.loads(node.tutti("workflow", "schema").stdout)
 
 
 def test_a_loop_walks_over_a_reference_without_braces(node):
@@ -330,7 +332,10 @@ def test_a_loop_walks_over_a_reference_without_braces(node):
     ],
 )
 def test_what_would_not_mean_what_it_says_is_named(node, keys, code, said):
-    assert said in node.tutti("convert", node.file(workflow("named", keys)), code=code).stderr
+    assert (
+        said
+        in node.tutti("workflow", "convert", node.file(workflow("named", keys)), code=code).stderr
+    )
 
 
 @pytest.mark.parametrize(
@@ -371,4 +376,4 @@ def test_a_push_by_the_route_names_a_value_that_is_read_as_another(node):
 
 def test_params_that_a_map_of_params_replaces_are_named(node):
     text = workflow("replaced") + "        rate: 1\n        job_params: {rate: 2}\n"
-    assert 'which drops "script";' in node.tutti("convert", node.file(text)).stderr
+    assert 'which drops "script";' in node.tutti("workflow", "convert", node.file(text)).stderr
