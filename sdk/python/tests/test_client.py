@@ -205,6 +205,13 @@ def test_a_saved_token_goes_only_to_its_own_server(tmp_path):
     ) == ("https://a", "t")
 
 
+def test_an_empty_environment_variable_does_not_select_production() -> None:
+    environment = {"XDG_CONFIG_HOME": "/nonexistent", "TUTTI_ENV": ""}
+    with pytest.raises(errors.TuttiError, match="TUTTI_ENV is empty"):
+        load_settings("https://a", environment=environment)
+    assert load_settings("https://a", env="dev", environment=environment).env == "dev"
+
+
 @pytest.mark.parametrize("variable", ["TUTTI_CA_FILE", "TUTTI_CLIENT_CERT"])
 def test_a_missing_certificate_file_is_named(variable, tmp_path, monkeypatch):
     monkeypatch.setenv(variable, str(tmp_path / "absent.pem"))

@@ -152,7 +152,7 @@ def test_a_push_packs_only_code_and_only_a_server_in_place_runs_it(node, project
     assert "#keep-state-between-runs" in " ".join(export([workflow])[0].notices)
     assert node.start(workflow).result(PATIENCE) != os.getcwd()
     push_file(node, sys.modules[workflow.function.__module__].__file__)
-    with pytest.raises(RunFailed, match="pushed with --in-place"):
+    with pytest.raises(RunFailed, match="ran steps in place"):
         node.start(workflow.id).result(PATIENCE)
 
 

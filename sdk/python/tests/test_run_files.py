@@ -499,7 +499,7 @@ def test_an_overwritten_pushed_file_does_not_count_for_fail_on_warning(node, pro
 
 @pytest.mark.parametrize(
     ("name", "cause"),
-    [("data/a.csv", "leaves out ignored files"), ("b.csv", "starts in the root.*--in-place")],
+    [("data/a.csv", "leaves out ignored files"), ("b.csv", "starts in the root.*tutti dev")],
 )
 def test_a_missing_file_is_explained(node, project, name, cause):
     files = {

@@ -41,7 +41,7 @@ class Node(Client):
 
     Args:
         options: Further command-line options of `tuttid`.
-        in_place: Steps run in the current directory, as with `tutti dev --in-place`, and not in a copy.
+        in_place: Steps run in the current directory, as with `tutti dev`, and not in a copy.
 
     Raises:
         TuttiError: `tuttid` is not in TUTTI_BIN, beside the interpreter or on the PATH, or it does not start.

@@ -19,7 +19,8 @@ def main(options: Namespace) -> int:
     os.environ.update(
         {variable: getattr(settings, key) for key, variable in LOGIN_VARIABLES.items()},
         TUTTI_SERVER=settings.servers[0],
-        TUTTI_ENV=settings.env,
         TUTTI_USER=settings.user,
     )
+    if settings.env:
+        os.environ["TUTTI_ENV"] = settings.env
     return debug(options, settings)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import sys
 from argparse import Namespace
 
 from tutti._cli.invocation import connect, show
@@ -12,12 +10,6 @@ from tutti.client._deployments import push
 
 
 def main(options: Namespace) -> int:
-    if os.environ.get("TUTTI_ENV") == "":
-        print(
-            "tutti: warning: TUTTI_ENV is empty, so this deploys to production. "
-            "Set it to an environment, or unset it if you mean production",
-            file=sys.stderr,
-        )
     with connect(options) as client:
         connection = client._connection
         exported = export_source(

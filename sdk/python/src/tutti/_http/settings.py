@@ -106,6 +106,11 @@ def load_settings(
     env: str | None = None,
     environment: Mapping[str, str] = os.environ,
 ) -> Settings:
+    # `TUTTI_ENV=$UNSET` must not select production.
+    if env is None and environment.get("TUTTI_ENV") == "":
+        raise TuttiError(
+            "TUTTI_ENV is empty; set it to an environment, or unset it to select production"
+        )
     selected = environment.get("TUTTI_ENV", "") if env is None else env
     if env is None and not selected.islower() and is_production_alias(selected):
         selected = ""

@@ -51,7 +51,7 @@ def enter_project_directory() -> None:
         yield_to_env_files(os.environ["TUTTI_ENV_FILE_NAMES"].split())
     elif read_layout(bundle):
         raise Fatal(
-            "this version was pushed with --in-place, so it has no data files. Start the server with --in-place, or push again"
+            "this version was pushed to a server that ran steps in place, so it has no data files. Push it again"
         )
     elif root:
         project_paths.roots[:] = [root]

@@ -92,7 +92,7 @@ class StepServer(BlobStore):
         environment = {
             name: value
             for name, value in os.environ.items()
-            if name.startswith("TUTTI_") and name != "TUTTI_CONTEXT"
+            if name.startswith("TUTTI_") and name != "TUTTI_CONTEXT" and value
         }
         return Connection(
             load_settings(environment.get("TUTTI_RELAY_URL"), environment=environment)

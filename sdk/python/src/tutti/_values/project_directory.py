@@ -13,7 +13,7 @@ from typing import NamedTuple
 # The start directory, the root and JSON for tutti._runtime.in_place, separated by NUL. The node
 # reads the first two; see actors/executors/files/project_directory.hpp.
 LAYOUT_FILE = ".tutti/in-place"
-IN_PLACE_HINT = "On your machine, --in-place runs steps in your own directory"
+IN_PLACE_HINT = "On your machine, `tutti dev` runs steps in your own directory by default"
 KEEP_STATE_HINT = (
     "To keep state, use a database server, object storage or a shared directory; see "
     "docs/guide/python.md#keep-state-between-runs"

@@ -78,7 +78,7 @@ class RunOperations:
         self._has_shown_warnings = False
 
     def __str__(self) -> str:
-        return f"{self.workflow_id}/{self.instance_id} run {self.run_id}"
+        return f"{self.workflow_id}/{self.instance_id}.{self.run_id}"
 
     def _instance_path(self, *segments: object, **query: object) -> str:
         return api_path(
