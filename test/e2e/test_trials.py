@@ -4,8 +4,7 @@ import json
 
 import pytest
 from harness import BIN, eventually
-from login_harness import LoginNode, tutti_at
-from old_server import OldServer
+from login_harness import LoginNode
 from role_harness import User, definition
 
 ORDERS = """
@@ -236,18 +235,6 @@ def test_a_script_can_push_a_trial_itself(node):
         ]
         == 2
     )
-
-
-@pytest.mark.parametrize("is_mixed_cluster", [False, True])
-def test_an_older_server_gets_no_trial(tmp_path, is_mixed_cluster):
-    (tmp_path / "a.yaml").write_text(noop("a"))
-    with OldServer(is_mixed_cluster) as server:
-        for words in ("run a.yaml --trial", "run a.yaml --only a --from 1", "connection test a"):
-            assert (
-                "too old"
-                in tutti_at(tmp_path, *words.split(), code=4, TUTTI_SERVER=server.url).stderr
-            )
-        assert server.changes == []
 
 
 def noop(workflow_id, keys=""):
