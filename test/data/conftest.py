@@ -15,6 +15,20 @@ from warehouse_clients import ClickhouseClient
 from yaml_format_fixtures import in_maestro_format, in_strict_format  # noqa: F401
 
 
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Function]) -> None:
+    """Applies the marker `sample` of pytest.ini. A nightly file runs all cases of what it imports."""
+
+    def is_selected(item: pytest.Function) -> bool:
+        marker = item.get_closest_marker("sample")
+        if marker is None or item.path.name.startswith("nightly_"):
+            return True
+        return all(item.callspec.params[name] in values for name, values in marker.kwargs.items())
+
+    if config.getoption("markexpr") != "sample":
+        config.hook.pytest_deselected(items=[item for item in items if not is_selected(item)])
+        items[:] = filter(is_selected, items)
+
+
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
     started = Node(tmp_path_factory.mktemp("node"), "--python", sys.executable)

@@ -31,7 +31,6 @@ class Copier:
     def __init__(self, directory, monkeypatch):
         self.directory = directory
         self.external_ids = []
-        self.defaults = {}
         self._monkeypatch = monkeypatch
         monkeypatch.setattr("tutti._runtime.run_warnings._pending", {})
         monkeypatch.chdir(directory)
@@ -48,7 +47,8 @@ class Copier:
         return {"path": name, **options}
 
     def _prepare(self, source, target, earlier, entries):
-        entries.update(self.defaults | entries)
+        if target and ("table" in target or target.get("format") == "delta"):
+            entries.setdefault("evolve", True)  # As a push does.
         for side, location in (("from", source), ("to", target)):
             if location and "connection" in location:
                 (self.directory / f".{side}").write_text(json.dumps(location["connection"]))

@@ -14,7 +14,7 @@ from tutti._data.copy.incremental import Increment
 from tutti._data.errors import DataError
 
 MIRRORS = ["duckdb", *LAKES]
-MERGE = {"mode": "merge", "key": ["id"], "evolve": True}
+MERGE = {"mode": "merge", "key": ["id"]}
 MIRROR = MERGE | {"cursor": {"column": "changed"}, "delete_missing": True}
 # For each type of a new column, some values. Both sides print them alike.
 VALUES = {
@@ -155,6 +155,7 @@ def check_mirrors(copy, request, directory, seed, load_count):
 
 
 @pytest.mark.parametrize("seed", range(2))
+@pytest.mark.sample(seed=[1])
 def test_a_mirror_equals_its_source_after_each_load(copy, request, tmp_path, seed):
     check_mirrors(copy, request, tmp_path, seed, load_count=9)
 
@@ -180,6 +181,7 @@ def test_a_lookback_ends_at_the_start_of_a_cursor_with_a_time_zone(copy, request
 # -- deleted rows ----
 
 
+@pytest.mark.sample(target=["postgresql", "sqlite", "delta", "sqlalchemy"])
 def test_a_merge_deletes_the_rows_that_a_file_lacks(copy, target, table):
     def load(content, **settings):
         return copy(
@@ -197,6 +199,7 @@ def test_a_merge_deletes_the_rows_that_a_file_lacks(copy, target, table):
 
 
 @pytest.mark.parametrize("kind", [*DATABASES, *LAKES, "clickhouse"])
+@pytest.mark.sample(kind=[*DATABASES, *LAKES])
 def test_deleted_rows_are_reported_or_deleted(copy, request, tmp_path, table, kind):
     source, target = (
         open_client(kind, request, tmp_path),
@@ -237,6 +240,7 @@ def test_a_failed_count_does_not_fail_the_load(copy, shop, request, tmp_path, mo
     assert "could not be counted" in report["tutti_warnings"][0]
 
 
+@pytest.mark.sample(target=["sqlite", "delta"])
 def test_each_target_reports_the_rows_that_it_keeps(copy, shop, target, table):
     create(shop, "orders")
     source = {"connection": shop.connection, "query": "select id as order_id, changed from orders"}
@@ -248,6 +252,7 @@ def test_each_target_reports_the_rows_that_it_keeps(copy, shop, target, table):
     assert target.rows(table, "id") == ["2", "3", "4"]
 
 
+@pytest.mark.sample(target=["sqlite", "iceberg", "sqlalchemy"])
 def test_an_empty_source_deletes_nothing_unless_that_is_allowed(copy, shop, target, table):
     source = create(shop, "orders")
     copy(source, target.place(table), **MIRROR)
@@ -257,6 +262,59 @@ def test_an_empty_source_deletes_nothing_unless_that_is_allowed(copy, shop, targ
     shop.run("alter table orders add tier text")
     copy(source, target.place(table), allow_empty=True, **MIRROR)
     assert target.rows(table, "tier") == []
+
+
+def orders_file(copy, ids, day):
+    return copy.file("id,changed\n" + "".join(f"{number},2026-01-0{day}\n" for number in ids))
+
+
+def test_a_file_of_changes_does_not_delete_most_rows(copy, target, table):
+    place = target.place(table)
+    copy(orders_file(copy, range(4), day=1), place, **MIRROR)
+    before = target.rows(table)
+    # It has more rows than the table, so only its keys show that it is incomplete.
+    changes = orders_file(copy, range(3, 9), day=2)
+    message = copy.error(changes, place, **MIRROR)
+    assert "delete 3 of the 4 rows" in message and "remove copy.delete_missing" in message
+    assert target.rows(table) == before
+    report = copy(changes, place, allow_empty=True, **MIRROR)
+    assert (report["deleted_row_count"], target.rows(table, "id")) == (3, list("345678"))
+
+
+@pytest.mark.parametrize("settings", [MIRROR, MERGE | {"delete_missing": True}])
+@pytest.mark.parametrize(
+    ("count", "deleted_count", "is_rejected"),
+    [(8, 4, False), (8, 5, True), (3, 2, False), (3, 3, True)],
+)
+def test_a_load_may_delete_half_of_a_table_or_two_rows(
+    copy, request, tmp_path, settings, count, deleted_count, is_rejected
+):
+    source, target = (client_of("sqlite", request, tmp_path / name) for name in "st")
+    values = ", ".join(f"({number}, 1)" for number in range(count))
+    source.run(f"create table t (id integer, changed integer); insert into t values {values}")
+    places = source.place("t"), target.place("t")
+    copy(*places, **settings)
+    source.run(f"delete from t where id < {deleted_count}; insert into t values (9, 2)")
+    if is_rejected:
+        assert f"delete {deleted_count} of the {count} rows" in copy.error(*places, **settings)
+        assert target.rows("t", "id") == list(map(str, range(count)))
+    else:
+        copy(*places, **settings)
+        assert target.rows("t") == source.rows("t")
+
+
+def test_a_table_without_transactions_is_unchanged_by_a_rejected_deletion(
+    copy, request, tmp_path, table
+):
+    target = client_of("mariadb", request, tmp_path)
+    target.run(f"create table {table} (id integer, changed date) engine = MyISAM")
+    place, settings = target.place(table), MERGE | {"delete_missing": True}
+    copy(orders_file(copy, range(4), day=1), place, **settings)
+    before = target.rows(table)
+    assert "3 of the 4 rows" in copy.error(orders_file(copy, [3, 4], day=2), place, **settings)
+    assert target.rows(table) == before
+    copy(orders_file(copy, [2, 3, 4], day=2), place, **settings)
+    assert target.rows(table, "id") == ["2", "3", "4"]
 
 
 @pytest.mark.parametrize("kind", MIRRORS)
@@ -310,6 +368,7 @@ def test_the_rows_of_other_sources_are_not_deleted(copy, shop, request, tmp_path
 RESTORE = "insert into {} values (7, '2026-01-01')"
 
 
+@pytest.mark.sample(target=["sqlite", "delta"])
 def test_each_target_reports_a_restored_row_that_it_lacks(copy, shop, target, table):
     places = create(shop, "orders"), target.place(table)
     copy(*places, **MIRROR)
@@ -323,6 +382,7 @@ def test_each_target_reports_a_restored_row_that_it_lacks(copy, shop, target, ta
 @pytest.mark.parametrize(
     "delete_missing", [{}, {"delete_missing": True}], ids=["counted", "mirror"]
 )
+@pytest.mark.sample(kind=["postgresql", "sqlite", "delta"])
 def test_neither_the_start_nor_a_concurrent_insert_counts_as_a_skipped_row(
     copy, request, tmp_path, table, monkeypatch, kind, delete_missing
 ):
@@ -383,6 +443,7 @@ def test_a_mirror_finds_its_cursor_column_among_all_rows(copy, shop, request, tm
 # -- dropped columns ----
 
 
+@pytest.mark.sample(target=["sqlite", "delta"])
 def test_each_load_reports_a_column_that_the_source_has_dropped(copy, shop, target, table):
     places = create(shop, "orders"), target.place(table)
     shop.run("alter table orders add note text default 'old'")
@@ -413,6 +474,7 @@ def test_the_own_columns_of_a_mirror_are_not_reported(copy, request, tmp_path):
 # -- new columns ----
 
 
+@pytest.mark.sample(target=["sqlite", "delta"])
 def test_a_merge_copies_again_only_the_rows_with_a_value_in_a_new_column(copy, shop, target, table):
     source = create(shop, "orders")
     settings = MERGE | {"cursor": {"column": "changed", "start": "2026-01-02"}}
@@ -442,7 +504,7 @@ def test_an_append_warns_of_earlier_rows_with_a_value_in_a_new_column(
     copy, shop, request, tmp_path, default
 ):
     source, target = create(shop, "orders"), client_of("sqlite", request, tmp_path)
-    settings = {"mode": "append", "cursor": {"column": "changed"}, "evolve": True}
+    settings = {"mode": "append", "cursor": {"column": "changed"}}
     copy(source, target.place("t"), **settings)
     shop.run(f"alter table orders add tier text default {default}")
     warnings = copy(source, target.place("t"), **settings).get("tutti_warnings", [])
@@ -518,9 +580,7 @@ def test_the_time_zone_of_the_source_decides_what_is_future(
 
 
 @pytest.mark.parametrize("mode", ["merge", "append"])
-def test_a_cursor_that_an_older_release_has_moved_to_the_future(
-    copy, shop, request, tmp_path, mode
-):
+def test_a_stored_cursor_in_the_future(copy, shop, request, tmp_path, mode):
     source, target = create(shop, "orders"), client_of("sqlite", request, tmp_path)
     settings = {"cursor": {"column": "changed"}} | (MERGE if mode == "merge" else {"mode": mode})
     copy(source, target.place("t"), **settings)

@@ -10,11 +10,11 @@ from database_clients import DATABASES, client_of
 
 from tutti._data import drivers
 from tutti._data.connection import Connection
+from tutti._data.copy.settings import parse
 from tutti._data.errors import DataError
 
 SEEDS = range(int(os.environ.get("TUTTI_COPY_SEEDS", "1")))
 SERIES = {
-    "evolve": True,
     "new_columns": "add",
     "rename": {"Rate %": "rate", "pct": "rate"},
     "null_values": {"rate": ["NA"]},
@@ -113,6 +113,7 @@ def parsed(names, rows):
 
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("mode", ["replace", "merge"])
+@pytest.mark.sample(mode=["merge"])
 def test_a_series_of_changing_files_equals_the_model_and_each_load_its_plan(
     copy, database, table, mode, seed
 ):
@@ -177,7 +178,6 @@ def test_an_empty_column_gets_the_type_of_its_first_values_unless_it_is_declared
         copy.file("id,refund,zip,note\n1,,,\n"),
         target,
         mode="append",
-        evolve=True,
         columns={"zip": "text"},
     )
     database.run(f"update {table} set note = '007'")
@@ -192,10 +192,10 @@ def test_an_empty_column_gets_the_type_of_its_first_values_unless_it_is_declared
 
 
 def test_widening_keeps_stored_values_and_accepts_no_bad_cell(copy, database, table):
-    target, settings = database.place(table), {"mode": "append", "evolve": True}
+    target, settings = database.place(table), {"mode": "append"}
     copy(copy.file("n,zip\n9007199254740993,10115\n"), target, **settings)
     assert "integer. Set copy.evolve" in copy.error(
-        copy.file("n,zip\n0.5,1\n"), target, mode="append"
+        copy.file("n,zip\n0.5,1\n"), target, mode="append", evolve=False
     )
     assert 'row 3, column "n": "oops"' in copy.error(
         copy.file("n,zip\n0.5,1\noops,2\n"), target, **settings
@@ -224,14 +224,14 @@ def test_a_declared_limit_is_not_widened_and_a_view_is_named(copy, request, tmp_
         ("1,1,1.5", f"v_{table}"),
     ):
         assert message in copy.error(
-            copy.file(f"a,b,c\n{row}\n"), database.place(table), mode="append", evolve=True
+            copy.file(f"a,b,c\n{row}\n"), database.place(table), mode="append"
         )
 
 
 def test_postgresql_keeps_views_with_their_owners_grants_and_options(copy, request, tmp_path):
     database, settings = (
         client_of("postgresql", request, tmp_path),
-        {"mode": "append", "evolve": True},
+        {"mode": "append"},
     )
     target = database.place("viewed.t")
     copy(copy.file("id,n,code\n1,,\n"), target, **settings)
@@ -261,7 +261,7 @@ def test_a_decimal_follows_the_digits_of_its_source(copy, request, tmp_path):
             columns={"n": declared},
             mode="replace",
         )
-        copy({"path": "n.parquet"}, duck.place("t"), mode="append", evolve=True)
+        copy({"path": "n.parquet"}, duck.place("t"), mode="append")
     assert duck.rows("t") == ["1.125", "1.250"]
 
 
@@ -272,7 +272,7 @@ def test_a_new_duckdb_file_has_the_old_format_and_an_error_names_the_upgrade(cop
         "url": f"duckdb:///{tmp_path}/new.duckdb",
         "options": {},
     }
-    copy(copy.file("n\n1\n"), {"connection": link, "table": "t"}, mode="append", evolve=True)
+    copy(copy.file("n\n1\n"), {"connection": link, "table": "t"}, mode="append")
     with (
         pytest.raises(DataError, match=r"using storage version v1\.0\.0") as raised,
         drivers.connect(Connection(**link)) as database,
@@ -286,11 +286,15 @@ def test_a_new_duckdb_file_has_the_old_format_and_an_error_names_the_upgrade(cop
 
 @pytest.mark.parametrize("name", ['"Orders"', "main.[Orders]"])
 def test_no_table_silently_gets_quotes_in_its_name(copy, sqlite, name):
-    copy.file('a,b,c\n"1,200","3,400","5,600,700"\n', "1.csv")
-    with pytest.raises(DataError, match=r"write (main\.)?Orders$"):
-        copy({"path": "1.csv"}, sqlite.place(name), mode="append", evolve=True)
-    warnings = copy({"path": "1.csv"}, sqlite.place(name), mode="append")["tutti_warnings"]
-    assert [warning.split()[0] for warning in warnings] == ["[name_quoted]", "[column_guessed]"]
+    for evolve in (True, False):
+        with pytest.raises(DataError, match=r"write (main\.)?Orders$"):
+            copy(copy.file("n\n1\n"), sqlite.place(name), mode="append", evolve=evolve)
+
+
+def test_numbers_that_may_be_lists_get_a_warning(copy, sqlite):
+    source = copy.file('a,b,c\n"1,200","3,400","5,600,700"\n')
+    (warning,) = copy(source, sqlite.place("t"), mode="append")["tutti_warnings"]
+    assert warning.startswith("[column_guessed]")
 
 
 def test_files_may_spell_years_and_coordinates_differently(copy, sqlite):
@@ -310,11 +314,9 @@ def test_files_may_spell_years_and_coordinates_differently(copy, sqlite):
 def test_sqlite_keeps_views_and_indexes_and_rolls_a_new_type_back(copy, sqlite):
     copy(copy.file("n,id\n1,1\n"), sqlite.place("t"), mode="append")
     sqlite.run("create view v as select * from t; create unique index i on t (n)")
-    assert "UNIQUE" in copy.error(
-        copy.file("n,id\n0.5,2\n1,3\n"), sqlite.place("t"), mode="append", evolve=True
-    )
+    assert "UNIQUE" in copy.error(copy.file("n,id\n0.5,2\n1,3\n"), sqlite.place("t"), mode="append")
     assert types_of(sqlite, "t")["n"] == "integer"
-    copy(copy.file("n,id\n0.5,2\n"), sqlite.place("t"), mode="append", evolve=True)
+    copy(copy.file("n,id\n0.5,2\n"), sqlite.place("t"), mode="append")
     assert (sqlite.rows("v"), sqlite.rows("pragma_integrity_check")) == (["0.5|2", "1.0|1"], ["ok"])
 
 
@@ -345,7 +347,7 @@ def test_a_preview_says_whether_it_replaces_a_file(copy):
 
 
 def test_a_column_that_may_be_renamed_or_misspelled_is_not_added(copy, sqlite):
-    target, settings = sqlite.place("t"), {"mode": "append", "evolve": True}
+    target, settings = sqlite.place("t"), {"mode": "append"}
     copy(copy.file("id,lat\n1,2\n"), target, columns={"later": "text"}, **settings)
     renamed = copy.file("id,latitude\n2,3\n")
     assert "If a column was renamed" in copy.error(renamed, target, **settings)
@@ -468,7 +470,7 @@ def test_markers_and_conventions_of_the_source_spare_other_columns(copy):
         ({"add_columns": {"a": "file_name(x_*.csv)"}}, "in.csv does not match"),
         ({"add_columns": {"day": ":day"}, "params": {"day": 1}}, "write $day"),
         ({"rename": {"n": "a", "name": "a"}}, 'two columns named "a"'),
-        ({"null_values": {"other": ["NA"]}}, 'copy.null_values names "other"'),
+        ({"null_values": {"other": ["NA"]}, "evolve": False}, 'copy.null_values names "other"'),
         ({"newest": "name"}, "has the type text"),
         ({"newest": "n"}, 'row 3, column "n": has no value'),
         ({"cursor": {"column": "id", "lookback": "7d"}}, "write a whole number"),
@@ -486,5 +488,10 @@ def test_a_setting_that_cannot_apply_is_rejected(copy, sqlite, settings, message
 
 def test_without_evolve_an_empty_column_stays_text(copy, sqlite):
     for code in ("", "12", "A7"):
-        copy(copy.file(f"id,code\n1,{code}\n"), sqlite.place("t"), mode="append")
+        copy(copy.file(f"id,code\n1,{code}\n"), sqlite.place("t"), mode="append", evolve=False)
     assert types_of(sqlite, "t")["code"] == "text"
+
+
+def test_a_stored_version_without_the_setting_does_not_evolve():
+    target = {"connection": "db", "table": "t"}
+    assert not parse({"from": {"path": "in.csv"}, "to": target, "mode": "append"}).evolve

@@ -302,7 +302,9 @@ def test_a_query_binds_params_and_only_reads(copy, postgres, strict_table):
     for query in ("delete from copy_arrays returning id", "select copy_wipe()"):
         copy.error(source | {"query": query}, preview=True)
     assert postgres.psql("select count(*) from copy_arrays") == "1"
-    assert '"extra": skip' in copy.error(copy.file("id,extra\n1,x\n"), strict_table, mode="append")
+    assert '"extra": skip' in copy.error(
+        copy.file("id,extra\n1,x\n"), strict_table, mode="append", evolve=False
+    )
 
 
 def test_replace_does_not_cascade_to_other_tables(copy, postgres):

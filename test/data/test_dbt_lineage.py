@@ -185,7 +185,7 @@ def test_a_partial_or_failed_build_reports_the_parents_of_what_it_has_built(size
     assert unselected_count(manifest, results) == list(statuses.values()).count("unselected")
     assert size_of(report) <= OUTPUT_CHARACTERS_MAX
     assert loss in lost if loss else not lost
-    assert all("namespace" in entry for entry in report["writes"][:200] + report["reads"][:200])
+    assert all("namespace" in report | entry for entry in report["writes"] + report["reads"])
     if loss != "written tables":
         built = {
             manifest["nodes"][key]["relation_name"]

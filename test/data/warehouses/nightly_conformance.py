@@ -63,11 +63,6 @@ def pytest_generate_tests(metafunc):
         metafunc.parametrize("database", kinds, indirect=True)
 
 
-@pytest.fixture(autouse=True)
-def bulk(copy):
-    copy.defaults["bulk"] = True
-
-
 @pytest.fixture
 def trino(start):
     return start("trino")
@@ -91,18 +86,14 @@ def test_a_load_of_trino_is_one_commit(copy, trino, table, mode):
 
 
 @pytest.mark.parametrize("mode", ["append", "replace"])
-def test_the_generic_loader_checks_values_before_it_deletes(copy, database, table, mode, capsys):
-    target = create(database, table)
-    copy.defaults.clear()
+def test_the_generic_loader_checks_values_before_it_deletes(copy, database, table, mode):
+    target, settings = create(database, table), {"mode": mode, "bulk": False}
     assert "row 3" in copy.error(
-        copy.file(f"id\n1\n{'x' if database.kind == 'snowflake' else 2**31}\n"), target, mode=mode
+        copy.file(f"id\n1\n{'x' if database.kind == 'snowflake' else 2**31}\n"), target, **settings
     )
     assert database.rows(table) == OLD
-    copy(copy.file(NEW), target, mode=mode)
-    assert (database.rows(table), "set copy.bulk" in capsys.readouterr().out) == (
-        MODES[mode][2],
-        True,
-    )
+    copy(copy.file(NEW), target, **settings)
+    assert database.rows(table) == MODES[mode][2]
 
 
 def test_a_catalog_of_trino_without_merge(copy, trino, table):

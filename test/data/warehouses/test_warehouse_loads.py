@@ -21,8 +21,7 @@ from tutti._data.errors import DataError
 
 
 @pytest.fixture(autouse=True)
-def bulk(copy: Copier, monkeypatch: pytest.MonkeyPatch) -> None:
-    copy.defaults["bulk"] = True
+def no_backoff(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(cursor_store, "_FIRST_BACKOFF_SECONDS", 0)
 
 
@@ -50,13 +49,22 @@ def test_a_new_table_tells_local_times_from_instants(
     assert f"CREATE TABLE `{table}` (`a` {local}, `b` TIMESTAMP)" in "\n".join(database.statements)
 
 
+@on(*KINDS)
+def test_a_file_of_changes_deletes_nothing(copy: Copier, database: Any, table: str) -> None:
+    target = create(database, table)
+    copy(copy.file("id,day,name\n3,3,c\n4,4,d\n"), target, mode="append")
+    changes = copy.file("id,day,name\n4,5,D\n")
+    settings = {"mode": "merge", "key": ["id"], "delete_missing": True}
+    assert "delete 3 of the 4 rows" in copy.error(changes, target, **settings)
+    assert database.rows(table) == [*OLD, "3|3|c", "4|4|d"]
+
+
 @on("bigquery")
 def test_bigquery_widens_integers_and_warns_of_an_empty_column(
     copy: Copier, database: Any, table: str
 ) -> None:
     first, _ = (
-        copy(copy.file(f"n,note\n{n},\n"), database.place(table), mode="append", evolve=True)
-        for n in (1, 1.5)
+        copy(copy.file(f"n,note\n{n},\n"), database.place(table), mode="append") for n in (1, 1.5)
     )
     assert '"note" is empty' in first["tutti_warnings"][0]
     assert database.run(f"select sum(n)::double from {table}") == "2.5"

@@ -18,8 +18,8 @@ from tutti._data.written_partitions import Written
 
 Json = dict[str, Any]
 
-# Readers of release 0.4.0 take this many entries of each list, and know neither indexes nor the default namespace.
-_SPELLED_OUT = 200
+_SPELLED_OUT_MAX = 200  # A report with more datasets and checks has the compact form.
+_FAILURES_MAX = 200  # In a report that has to be cut.
 _PARTITIONS_MAX = 10_000  # The engine reads no more.
 _DESCRIPTION_CHARACTERS = 1024
 _SUMMARY_CHARACTERS = 80
@@ -68,13 +68,13 @@ class Lineage:
             checks=[check for check in folded.checks if check.status == "passed"],
             partitions=self.partitions,
         )
-        bare.checks += sorted(failures, key=_severity)[:_SPELLED_OUT]
+        bare.checks += sorted(failures, key=_severity)[:_FAILURES_MAX]
         for lineage, description_max, loss in (
             (self, _DESCRIPTION_CHARACTERS, ""),
             (folded, _DESCRIPTION_CHARACTERS, ""),
             (folded, _SUMMARY_CHARACTERS, ""),
             (folded, 0, "the descriptions of its tables"),
-            (bare, 0, f"inputs, descriptions, and failed checks beyond {_SPELLED_OUT}"),
+            (bare, 0, f"inputs, descriptions, and failed checks beyond {_FAILURES_MAX}"),
         ):
             if size_of(document := _document(lineage, description_max)) <= characters_max:
                 return document, loss
@@ -115,14 +115,14 @@ def _folded(checks: list[Check]) -> list[Check]:
 
 
 def _document(lineage: Lineage, description_max: int) -> Json:
-    """Returns the JSON form. To save space, a dataset that is listed in `writes` or `reads` is
-    referred to by its index, and the common namespace is stated once. The first `_SPELLED_OUT`
-    entries of those lists and of the checks use neither, so that release 0.4.0 can read them.
+    """Returns the JSON form. The inputs of a write refer to a dataset in `writes` or `reads` by its
+    index. In the compact form, so do the checks, and the common namespace is stated once.
     """
     reads = list(dict.fromkeys(lineage.reads))
     listed = [*lineage.writes, *reads]
     indexes = {dataset: index for index, dataset in reversed(list(enumerate(listed)))}
-    namespace = listed[0].namespace if len(listed) > _SPELLED_OUT else ""
+    is_compact = len(listed) + len(lineage.checks) > _SPELLED_OUT_MAX
+    namespace = listed[0].namespace if listed and is_compact else ""
 
     def references(datasets: Iterable[Dataset]) -> list[Any]:
         return [
@@ -132,12 +132,8 @@ def _document(lineage: Lineage, description_max: int) -> Json:
 
     def entries(datasets: Iterable[Dataset]) -> list[Json]:
         return [
-            _entry(
-                dataset,
-                namespace if number >= _SPELLED_OUT else "",
-                lineage.descriptions.get(dataset, "")[:description_max],
-            )
-            for number, dataset in enumerate(datasets)
+            _entry(dataset, namespace, lineage.descriptions.get(dataset, "")[:description_max])
+            for dataset in datasets
         ]
 
     writes = [
@@ -150,12 +146,8 @@ def _document(lineage: Lineage, description_max: int) -> Json:
                 _present(unchanged_partitions=written.unchanged), partitions=written.changed
             )
     checks = []
-    for number, check in enumerate(sorted(lineage.checks, key=_severity)):
-        datasets = (
-            list(map(_entry, check.datasets))
-            if max(number, len(check.datasets) - 1) < _SPELLED_OUT
-            else references(check.datasets)
-        )
+    for check in sorted(lineage.checks, key=_severity):
+        datasets = references(check.datasets) if is_compact else list(map(_entry, check.datasets))
         checks.append(
             _present(name=check.name, whole=check.is_whole)
             | {"status": check.status, "message": check.message, "datasets": datasets}

@@ -3,7 +3,8 @@
 A cursor shows only new and changed rows. With `copy.delete_missing`, the load therefore also reads
 all keys, and the target deletes its other rows. By default it only counts the source's rows, and
 warns if the target has more. In both cases it warns if the target has fewer, as after a row was
-restored with its old timestamp.
+restored with its old timestamp. A source that lacks most rows of the target is more likely a file of
+changes or a truncated export than a complete one, so that load fails unless it allows this.
 
 The census follows the reading of the new rows. A row that is inserted in between is then in the
 census but not in the target, which causes neither a deletion nor a warning.
@@ -29,6 +30,11 @@ _RELOAD_ADVICE = (
     "A row that is added or restored with a value below the cursor is not copied. To load all rows again, set "
     "copy.cursor.reset for one run. To copy late rows in later loads, set a longer copy.cursor.lookback"
 )
+_DELETION_ADVICE = (
+    "If the source has only new and changed rows, remove copy.delete_missing. If these rows should be deleted, set "
+    "copy.allow_empty"
+)
+_UNCHECKED_DELETIONS_MAX = 2  # In a tiny table, an ordinary deletion is already most of its rows.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -139,9 +145,24 @@ def of_all_rows(rows: Rows, columns: list[Column], settings: Settings) -> Census
         )
     if not settings.allow_empty and not any(map(len, rows.batches())):
         raise DataError(
-            f"{rows.name} has no rows, so copy.delete_missing would empty the target. Set copy.allow_empty if that is expected"
+            f"{rows.name} has no rows, so copy.delete_missing would empty the target. {_DELETION_ADVICE}"
         )
     return Census(rows=rows, column_names=[column.name for column in columns])
+
+
+def check_deletion(
+    deleted_count: int, count_target: Callable[[], int], target_name: str, settings: Settings
+) -> None:
+    """Fails if `copy.delete_missing` would delete more than half of the target's rows, unless the
+    step may empty it. Each target calls this before it changes any row.
+    """
+    if settings.allow_empty or deleted_count <= _UNCHECKED_DELETIONS_MAX:
+        return
+    if deleted_count * 2 > (count := count_target()):
+        raise DataError(
+            f"copy.delete_missing would delete {deleted_count:,} of the {_rows(count)} of {target_name}, because the source "
+            f"lacks their keys. No row was changed. {_DELETION_ADVICE}"
+        )
 
 
 def _count_repeated(keys: Rows) -> int:

@@ -72,15 +72,13 @@ def _now() -> datetime.datetime:
 
 
 class _Memory(NamedTuple):
-    """What a position remembers of the copied rows. It is stored as JSON in `copied_rows`, where
-    releases up to 0.5.0 read only `columns` and `digests`.
-    """
+    """What a position remembers of the copied rows. It is stored as JSON in `copied_rows`."""
 
     columns: list[str]  # The source columns from which the digests were made.
     digests: list[str]  # Of the rows with the position's `cursor_value`.
     other_digests: dict[str, list[str]] | None = None  # By value, if some rows are in the future.
     # The cursor, if it differs from `cursor_value`. That of an append is its highest value, even in
-    # the future, so that an older executor does not append those rows again.
+    # the future.
     resume_at: str | None = None
     ignored: list[str] | None = None  # Those of `columns` that the target did not have.
 
@@ -149,8 +147,8 @@ class Increment:
             self._resume(self._before)
 
     def _resume(self, position: Position) -> None:
-        """Continues from a stored position. Releases up to 0.5.0 have moved it into the future, and
-        so does an append with too many future rows.
+        """Continues from a stored position. It can be in the future, if a release up to 0.5.0 has
+        stored it, or an append with too many future rows.
         """
         settings, resume_at = self._settings, _Memory.of(position).resume_at
         self.value = (position.cursor_value if resume_at is None else resume_at) or self.value

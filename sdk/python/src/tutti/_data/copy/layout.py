@@ -21,7 +21,6 @@ import dataclasses
 import re
 import unicodedata
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Literal
 
 import pyarrow.compute as pc
 
@@ -44,7 +43,6 @@ from tutti._data.copy.rows import (
 )
 from tutti._data.copy.sample_rows import Row, value_kind
 from tutti._data.errors import DataError
-from tutti._runtime.run_warnings import warn
 
 _SAMPLE_ROWS = 100
 _TITLE_ROWS_MAX = 10
@@ -239,7 +237,7 @@ def _check_preamble(grid: Rows, above: list[Row], header: Row, below: list[Row])
 
 
 def _check_incomplete_header(grid: Rows, above: list[Row], header: Row, body: list[Row]) -> None:
-    """Fails or warns if a skipped row may be the real header.
+    """Fails if a skipped row may be the real header.
 
     A header that lacks a name is narrower than its first row of data, like a title. In the named
     columns, that row then resembles the rows below it.
@@ -256,32 +254,20 @@ def _check_incomplete_header(grid: Rows, above: list[Row], header: Row, body: li
             (index for index, cell in enumerate(header.cells) if cell and not row.cell(index)), None
         )
         is_adjacent = header.number == above[-1].number + 1
-        if unnamed is not None and (
-            verdict := _could_be_data_of(
-                row, header, body, is_adjacent, grid.location.any_null_values
-            )
+        if unnamed is not None and _could_be_data_of(
+            row, header, body, is_adjacent, grid.location.any_null_values
         ):
-            message = (
+            raise DataError(
                 f"{grid.name}: it is ambiguous whether row {row.number} or row {header.number} has the column names, because "
                 f"column {unnamed + 1} has no name in row {row.number}. Name the column, or set from.header_row to "
                 f"{header.number} if row {row.number} is a title"
             )
-            # Weak evidence only warns in an older definition, which may have worked so far.
-            if (
-                verdict == "surely"
-                or len(row.cells) >= len(header.cells)
-                or grid.location.rejects_doubtful_header
-            ):
-                raise DataError(message)
-            warn("column_guessed", f"{message}. The step has used row {header.number}")
 
 
 def _could_be_data_of(
     upper: Row, lower: Row, body: list[Row], is_adjacent: bool, null_values: Iterable[str]
-) -> bool | Literal["surely"]:
-    """Whether `lower` could be a row of data under the header `upper`. Returns "surely" if the
-    evidence is strong.
-    """
+) -> bool:
+    """Whether `lower` could be a row of data under the header `upper`."""
     columns = [
         (lower.cell(index), cells)
         for index, name in enumerate(upper.cells)
@@ -291,12 +277,12 @@ def _could_be_data_of(
     # The more it resembles them, the more likely `lower` is data: it continues their series,
     # repeats one of their values, or has their shape.
     if any(_is_same_series(cell, cells[0]) for cell, cells in columns):
-        return "surely"
+        return True
     is_short_phrase = len(upper.cells) < len(lower.cells) and " " in upper.cells[0]
     if not is_adjacent or is_short_phrase or upper.filled * 2 < lower.filled:
         return False
     if any(cell in cells and not value_kind(cell) for cell, cells in columns):
-        return "surely"
+        return True
     missing = {"", "NA", "N/A", "NULL", "NaN", *null_values}
     if upper.has_only_identifiers and not lower.has_only_identifiers:
         names_numbers = any(

@@ -72,16 +72,13 @@ def make(rows: Rows, target: Target, settings: Settings) -> Plan:
 
 
 def _check_new_name(settings: Settings) -> None:
-    """Rejects SQL quotes in the name of a new table. An older definition, which has no `evolve`,
-    only gets a warning, because release 0.4.0 created such a table.
-    """
+    """Rejects SQL quotes in the name of a new table."""
     name = settings.target.table if settings.target else ""
     bare = re.sub(r'(?<![^.])["`\[]([^"`\]]+)["`\]](?![^.])', r"\1", name)
     if bare != name:
-        message = f"copy.to.table is not SQL, so the quotes in {name} are part of the new table's name; write {bare}"
-        if settings.evolve:
-            raise DataError(message)
-        warn("name_quoted", message)
+        raise DataError(
+            f"copy.to.table is not SQL, so the quotes in {name} would be part of the new table's name; write {bare}"
+        )
 
 
 def _effect(target: Target, settings: Settings) -> str:

@@ -114,7 +114,6 @@ class Location:
     null_values: tuple[str, ...] = ()
     # A marker is a string that stands for NULL. This has the markers of `copy.null_values` too.
     any_null_values: tuple[str, ...] = ()  # Including those of single columns.
-    rejects_doubtful_header: bool = False  # Otherwise it is a warning, because release 0.4.0 has read many such files correctly.
     records: str = ""
     normalize: bool = True
     escape_formulas: bool = True
@@ -173,8 +172,8 @@ class Settings:
     null_values: dict[str, tuple[str, ...]]
     newest: str
     delete_missing: bool | None  # None keeps such rows, with a warning.
-    evolve: bool
-    bulk: bool | None  # None if neither the step nor its edition has chosen.
+    evolve: bool  # A push writes the default, true, into each step that loads a table.
+    bulk: bool
     partitions: dict[str, str] | None  # The column of each parameter. None if it is not set.
     partition_timezone: str
     only_changed: bool
@@ -211,10 +210,7 @@ def parse(entries: dict[str, Any]) -> Settings:
         newest=entries.get("newest", ""),
         delete_missing=entries.get("delete_missing"),
         evolve=entries.get("evolve", False),
-        # A definition that has the key `evolve` counts as a newer one. It gets the defaults that
-        # would have changed the behavior of older ones: bulk loading here, and the stricter header
-        # check below.
-        bulk=entries.get("bulk", "evolve" in entries or None),
+        bulk=entries.get("bulk", True),
         partitions=_map(entries, "partitions") if "partitions" in entries else None,
         partition_timezone=entries.get("partition_timezone", ""),
         only_changed=entries.get("only_changed", False),
@@ -226,11 +222,7 @@ def parse(entries: dict[str, Any]) -> Settings:
         *settings.source.null_values,
         *(marker for values in settings.null_values.values() for marker in values),
     )
-    source = dataclasses.replace(
-        settings.source,
-        any_null_values=markers,
-        rejects_doubtful_header="evolve" in entries or settings.preview,
-    )
+    source = dataclasses.replace(settings.source, any_null_values=markers)
     settings = dataclasses.replace(settings, source=source)
     if not 1 <= entries.get("text_rows", 1) <= text_table.ROWS_MAX:
         raise DataError(f"copy.text_rows must be between 1 and {text_table.ROWS_MAX}")
@@ -319,7 +311,7 @@ def _check_mode(settings: Settings, target: Location) -> None:
             "copy.evolve requires a table as the target; use copy.new_columns",
         ),
         (
-            settings.bulk is False and not target.table,
+            not settings.bulk and not target.table,
             "copy.bulk requires a table of a warehouse as the target",
         ),
         (settings.where and mode != "replace", "copy.where applies only to mode replace"),

@@ -32,5 +32,5 @@ def main(params: dict[str, Any]) -> None:
             ) from None
 
 
-# The entry points of steps with settings that an older executor would ignore; see data_host.cpp.
+# Members of release 0.6.0 call these names. Delete them with protocol 7.
 main_requires_tutti_0_4 = main_requires_tutti_0_5 = main_requires_tutti_0_6 = main

@@ -284,5 +284,5 @@ def _conclude(
         raise DataError("no source of the project has a freshness check")
 
 
-# The entry point of a step with settings that an executor of 0.3.0 would ignore; see data_host.cpp.
+# Members of release 0.6.0 call these names. Delete them with protocol 7.
 main_requires_tutti_0_4 = main_requires_tutti_0_5 = main_requires_tutti_0_6 = main

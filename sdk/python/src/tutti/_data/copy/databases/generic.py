@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import collections
 import dataclasses
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from tutti._data import drivers, stop
@@ -259,12 +259,16 @@ class GenericTable(Table):
             KeyIndex(rows, key)
         # Reading all rows also checks all cells, before anything is written.
         count = sum(map(len, self._parts(rows))) if where or not is_transactional else 0
+        if self.kept_keys:
+            missing = self._missing_keys(self.kept_keys)
+            self.deleted_count = missing.total()
+            self.check_deletion(self.deleted_count)
         if not is_transactional:
             self.warn_of_permanent_change()
         if replaces:
             self.delete(where)
         if self.kept_keys:
-            self.delete_missing(self.kept_keys)
+            self._delete_keys(self.kept_keys.columns, missing)
         if key:
             self._merge(rows, key)
         elif rows.columns:
@@ -281,9 +285,9 @@ class GenericTable(Table):
                 f"{outside:,} of the rows of {rows.name} do not match copy.where ({where.source})"
             )
 
-    def delete_missing(self, keys: Rows) -> None:
-        """Lets the database look up each key, so that its collation decides which rows remain. All
-        stored keys are held in memory.
+    def _missing_keys(self, keys: Rows) -> collections.Counter[tuple[Any, ...]]:
+        """Counts the rows of each stored key that is not among `keys`. The database looks up each
+        key, so that its collation decides. All stored keys are held in memory.
         """
         sql, table, execute = self._sql, self._table(keys.columns, []), self.database.native.execute
         missing = collections.Counter(map(tuple, execute(table.select())))
@@ -298,11 +302,14 @@ class GenericTable(Table):
                 )
                 for row in execute(table.select().where(condition)):
                     del missing[tuple(row)]
-        for row in missing:
+        return missing
+
+    def _delete_keys(self, columns: list[Column], keys: Iterable[tuple[Any, ...]]) -> None:
+        table = self._table(columns, [])
+        for row in keys:
             stop.check()
             same_key = (column == value for column, value in zip(table.c, row, strict=True))
-            execute(table.delete().where(*same_key))
-        self.deleted_count = missing.total()
+            self.database.native.execute(table.delete().where(*same_key))
 
     def _merge(self, rows: Rows, key: list[int]) -> None:
         """Updates the row with each key, and then inserts the rows whose keys do not exist."""

@@ -73,6 +73,8 @@ class Table(abc.ABC):
         # If set, a merge deletes the rows with other keys, and counts them.
         self.kept_keys: Rows | None = None
         self.deleted_count = 0
+        # Gets the number of those rows before any row changes, and may fail the load.
+        self.check_deletion: Callable[[int], None] = lambda count: None
         # A merge keeps a row that has a greater value in this column.
         self.newest: Column | None = None
         # Surrounds the statements of a merge. It gets the text after FROM that selects the rows
@@ -221,10 +223,14 @@ class Table(abc.ABC):
         is_staged = bool(rows.columns) and (
             bool(key) or where is not None or not is_transactional or not self.accepts_load()
         )
-        # A new row may have a unique value of a deleted one, so deleting comes first if it can be
-        # rolled back.
-        if self.kept_keys and is_transactional:
-            self.delete_missing(self.kept_keys)
+        if self.kept_keys:
+            with self._missing_rows(self.kept_keys) as missing:
+                count = int(self.database.one_row(f"SELECT count(*) FROM {missing}")[0])
+                self.check_deletion(count)
+                # A new row may have a unique value of a deleted one, so deleting comes first if it
+                # can be rolled back.
+                if count and is_transactional:
+                    self._delete_missing(missing)
         if is_staged:
             self._stage(rows, key, where)
         if not is_transactional:
@@ -240,32 +246,33 @@ class Table(abc.ABC):
         elif rows.columns:
             self.load(rows, self.quoted_name)
         if self.kept_keys and not is_transactional:
-            self.delete_missing(self.kept_keys)
+            with self._missing_rows(self.kept_keys) as missing:
+                self._delete_missing(missing)
         self.finish(rows.columns)
 
     def count(self) -> int:
         return int(self.database.one_row(f"SELECT count(*) FROM {self.quoted_name}")[0])
 
-    def delete_missing(self, keys: Rows) -> None:
-        """Deletes the rows that have none of these keys, as the table compares keys."""
+    @contextlib.contextmanager
+    def _missing_rows(self, keys: Rows) -> Iterator[str]:
+        """Stages the keys. Yields the text after FROM that selects the rows with none of them, as
+        the table compares keys.
+        """
         self._fill_staging(keys, list(range(len(keys.columns))))
         self.prepare_staging(self.column_list(keys.columns))
         self.match_keys(keys.columns)
-
-        def is_missing(table: str) -> str:
-            same_key = " AND ".join(
-                f"{table}.{name} {self.equality_operator(column)} tutti_kept.{name}"
-                for column in keys.columns
-                for name in [self.database.quote_identifier(column.name)]
-            )
-            return f"NOT EXISTS (SELECT 1 FROM {STAGING} AS tutti_kept WHERE {same_key})"
-
         # MariaDB and Redshift allow no alias in a DELETE.
-        result = self.database.execute(
-            f"DELETE FROM {self.quoted_name} WHERE {is_missing(self.quoted_name)}"
+        same_key = " AND ".join(
+            f"{self.quoted_name}.{name} {self.equality_operator(column)} tutti_kept.{name}"
+            for column in keys.columns
+            for name in [self.database.quote_identifier(column.name)]
         )
-        self.deleted_count = result.row_count(drain(result))
+        yield f"{self.quoted_name} WHERE NOT EXISTS (SELECT 1 FROM {STAGING} AS tutti_kept WHERE {same_key})"
         self.database.execute(self.DROP_STAGING)
+
+    def _delete_missing(self, missing: str) -> None:
+        result = self.database.execute(f"DELETE FROM {missing}")
+        self.deleted_count = result.row_count(drain(result))
 
     def check_dependents(self, where: Condition | None) -> None:
         if dependent := self.dependent(including_itself=where is not None):

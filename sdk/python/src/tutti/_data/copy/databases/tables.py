@@ -57,11 +57,10 @@ def table_class(database: Database) -> type[Table]:
 
 def open_target(database: Database, name: str, settings: Settings) -> Table:
     """Returns the loader for a target. Some warehouses have two: their own bulk loader, and the
-    generic one, which needs fewer permissions and creates other types.
-
-    Without `copy.bulk`, a load stays with the generic loader unless it needs a feature that only
-    the other has.
+    generic one, which needs fewer permissions and creates other types. `copy.bulk` chooses.
     """
+    if settings.bulk:
+        return open_table(database, name)
     backend = database.backend
     has_choice = backend in ("trino", "snowflake", "bigquery", "databricks", "redshift")
     needs_bulk = (
@@ -71,15 +70,11 @@ def open_target(database: Database, name: str, settings: Settings) -> Table:
         or (backend == "bigquery" and settings.mode != "append")
         or (backend == "trino" and (settings.new_columns == "add" or name.count(".") > 1))
     )
-    if has_choice and not settings.bulk and not needs_bulk:
-        if settings.bulk is None:
-            print("the rows are inserted without a staging table; set copy.bulk for a faster load")
-        return (_GenericTrinoTable if backend == "trino" else GenericTable)(database, name)
-    if settings.bulk is False:
+    if needs_bulk or not has_choice:
         raise DataError(
             f"this load of {database.capabilities.product} has only one loader; remove copy.bulk"
         )
-    return open_table(database, name)
+    return (_GenericTrinoTable if backend == "trino" else GenericTable)(database, name)
 
 
 def open_table(database: Database, name: str) -> Table:

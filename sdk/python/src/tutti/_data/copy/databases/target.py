@@ -17,7 +17,7 @@ import tempfile
 
 from tutti._data import connection, database_file, datasets, drivers, transaction
 from tutti._data.copy import conversion, planning, retyping, where
-from tutti._data.copy.census import NO_CENSUS, Census
+from tutti._data.copy.census import NO_CENSUS, Census, check_deletion
 from tutti._data.copy.changes import Changes
 from tutti._data.copy.databases import stored_rows
 from tutti._data.copy.databases.cursor_store import Move, open_store
@@ -44,13 +44,8 @@ def write(
     """
     link = connection.load(location.connection_variable)
     # A new DuckDB file gets the storage format 1.0, which more versions can read and which holds
-    # all types of Copy. An older definition (without `evolve`) keeps DuckDB's default, because its
-    # later steps may need newer types.
-    if (
-        link.kind == "duckdb"
-        and settings.evolve
-        and not os.path.exists(database_file.path_of(link))
-    ):
+    # all types of Copy.
+    if link.kind == "duckdb" and not os.path.exists(database_file.path_of(link)):
         link = dataclasses.replace(
             link, options={"storage_compatibility_version": "v1.0.0"} | link.options
         )
@@ -62,6 +57,9 @@ def write(
             if settings.expect is not None:
                 tally.target = datasets.table(database, location.table, location.connection)
             table.kept_keys = _kept_keys(table, census, settings)
+            table.check_deletion = lambda count: check_deletion(
+                count, table.count, f"the table {table.name}", settings
+            )
             store = (
                 open_store(database, location.table)
                 if move and (move.after or move.is_reset)

@@ -8,7 +8,7 @@ import pyarrow as pa
 
 from tutti._data.copy import arrow_batches, conversion
 from tutti._data.copy.arrays import positions, without_extension
-from tutti._data.copy.census import Census
+from tutti._data.copy.census import Census, check_deletion
 from tutti._data.copy.lakes.table import LakeTable
 from tutti._data.copy.plan import Plan
 from tutti._data.copy.settings import Settings
@@ -49,6 +49,7 @@ def find(table: LakeTable, census: Census, plan: Plan, settings: Settings) -> tu
     )
     if not len(missing):
         return None, 0
+    check_deletion(len(missing), lambda: len(stored), f"the table {table.name}", settings)
     first_positions = missing.group_by(names).aggregate([("position", "min")])["position_min"]
     return stored.take(first_positions).combine_chunks(), len(missing)
 

@@ -239,6 +239,7 @@ class StagedTable(Table):
         stored = [self.key_value(column, "tutti_old.") for column in kept.columns]
         rows = f"{self.quoted_name} AS tutti_old WHERE {self.is_absent(stored, names, present)}"
         self.deleted_count = int(self.database.one_row(f"SELECT count(*) FROM {rows}")[0])
+        self.check_deletion(self.deleted_count)
         if not self.deleted_count:
             return change
         missing = f"SELECT DISTINCT {_aliased(stored, names)} FROM {rows}"

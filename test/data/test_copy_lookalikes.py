@@ -1,4 +1,4 @@
-"""Files that release 0.4.0 has loaded correctly, and that resemble those which it has loaded wrongly."""
+"""Files whose codes resemble numbers, or whose first rows resemble a header."""
 
 import contextlib
 import sqlite3
@@ -36,13 +36,11 @@ def test_a_number_with_the_format_of_a_code_fits_a_numeric_column(
 
 
 @pytest.mark.parametrize("details", ["Author,Ana", "source,shop"])
-def test_details_that_could_be_a_header_are_skipped_with_a_warning(
-    copy: Copier, capsys: pytest.CaptureFixture[str], details: str
-) -> None:
+def test_details_that_could_be_a_header_need_header_row(copy: Copier, details: str) -> None:
     source = copy.file(f"{details}\nName,City,Count\nBo,Oslo,4\n")
-    assert copy.records(source) == [{"Name": "Bo", "City": "Oslo", "Count": 4}]
-    assert "row 1 or row 2" in capsys.readouterr().err
-    assert "row 1 or row 2" in copy.error(source, TABLE, mode="append", evolve=True)
+    for target in (TABLE, {"path": "out.csv"}):
+        assert "row 1 or row 2" in copy.error(source, target, mode="append")
+    assert copy.records(source | {"header_row": 2}) == [{"Name": "Bo", "City": "Oslo", "Count": 4}]
 
 
 @pytest.mark.parametrize(
