@@ -28,7 +28,7 @@ def noops(*ids):
 def approve(step, *words):
     def answer(trial):
         eventually(lambda: trial.step_statuses().get(step) == "RUNNING")
-        trial.node.tutti("approve", trial.workflow_id, 1, step, *words)
+        trial.node.tutti("step", "approve", trial.workflow_id, 1, step, *words)
 
     return answer
 

@@ -148,8 +148,6 @@ class Trial:
         messages = self.node.tutti("push", file).stderr
         # The warnings about an input table depend on what the other examples on this node have written.
         expected = r"tutti: bundle |.*\[table:"
-        if self.block.key.startswith("reference/maestro-yaml:"):
-            expected += "|.*names no edition"
         assert re.sub(f"({expected}).*\n", "", messages) == "", messages
 
     def _received(self):
@@ -232,7 +230,7 @@ class Trial:
     def _run_signal(self, file):
         self._push(file)
         return self.node.tutti(
-            "partitions", yaml.safe_load(file.read_text())["signal"]["name"], "-o", "text"
+            "signal", "partitions", yaml.safe_load(file.read_text())["signal"]["name"], "-o", "text"
         ).stdout
 
     def _run_sink(self, file):

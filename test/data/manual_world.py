@@ -122,7 +122,7 @@ class World:
         self.node = self._start_node()
         for template in (ROOT / "examples/templates").glob("*.yaml"):
             self.node.tutti("template", "push", template)
-        self.workflow_keys = json.loads(self.node.tutti("schema", "--strict").stdout)[
+        self.workflow_keys = json.loads(self.node.tutti("workflow", "schema", "--strict").stdout)[
             "definitions"
         ]["workflow"]["properties"].keys()
 

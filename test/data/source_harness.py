@@ -65,9 +65,7 @@ class Source:
 
 
 class Poller:
-    """Runs the checks of a source type in this process. It stores the cursor and drops repeated IDs as the server does.
-
-    With `pages=None`, it stands for a cluster that still has a member of release 0.3."""
+    """Runs the checks of a source type in this process. It stores the cursor and drops repeated IDs as the server does."""
 
     def __init__(self, run, settings, connection=None, **options):
         self._run = run
@@ -92,7 +90,7 @@ class Poller:
 
     def check(self):
         pages = self.options["pages"]
-        first = min((name for name in pages or () if name.startswith(backlog.PREFIX)), default=None)
+        first = min((name for name in pages if name.startswith(backlog.PREFIX)), default=None)
         check = Check(
             cursor=self.cursor, **self.options | ({"pages": {first: pages[first]}} if first else {})
         )
@@ -102,10 +100,9 @@ class Poller:
             report.get("pages")
         )
         self.cursor = report.get("cursor", self.cursor)
-        if pages is not None:
-            self.options["pages"] = {
-                name: text for name, text in (pages | report["pages"]).items() if text is not None
-            }
+        self.options["pages"] = {
+            name: text for name, text in (pages | report["pages"]).items() if text is not None
+        }
         report["sent"] = []
         for event in report["events"]:
             is_repeat = event["id"] in self.ids and not report.get("recurrence")

@@ -29,6 +29,7 @@ def open_target(kind, request, directory, table):
 
 
 @pytest.mark.parametrize("kind", [*DATABASES, "clickhouse", *LAKES, *FILES])
+@pytest.mark.sample(kind=["sqlite", *LAKES, *FILES])
 def test_a_failed_check_changes_nothing(copy, request, tmp_path, table, kind):
     target = open_target(kind, request, tmp_path, table)
     source = {name: value for name, value in target.items() if name != "partition_by"}

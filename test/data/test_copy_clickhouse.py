@@ -143,7 +143,7 @@ def test_own_types_and_engines(copy, clickhouse, table):
 
 def test_an_integer_column_widens(copy, clickhouse, table):
     for content in ("n\n10\n", "n\n10.5\n"):
-        copy(copy.file(content), clickhouse.place(table), mode="append", evolve=True)
+        copy(copy.file(content), clickhouse.place(table), mode="append")
     assert clickhouse.rows(table) == ["10.0", "10.5"]
 
 

@@ -58,6 +58,7 @@ def test_a_failure_changes_nothing_and_a_commit_is_not_repeated(copy, database, 
 
 @pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGKILL], ids=["stop", "kill"])
 @pytest.mark.parametrize("mode", MODES)
+@pytest.mark.sample(mode=["cursor"])
 def test_an_interruption_changes_nothing(copy, database, table, mode, how):
     """After a kill just before its commit, a step can find out only from PostgreSQL or a lake table whether it has committed."""
     settings, content, expected = MODES[mode]

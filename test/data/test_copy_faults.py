@@ -49,7 +49,7 @@ def test_a_killed_copy_appends_its_rows_once(node, postgres, tmp_path, in_commit
     )
     assert postgres.psql(f"select count(*) from {name}") == ("2" if in_commit else "0")
     os.kill(process, signal.SIGKILL)
-    node.tutti("watch", name, 1)
+    node.tutti("run", "watch", name, 1)
     step = node.get(f"/workflows/{name}/instances/1/runs/1/steps/work/attempts/latest")
     assert (step["step_attempt_id"], step["params"]["row_count"]["evaluated_result"]) == (2, 2)
     assert postgres.psql(f"select count(*) from {name}") == "2"

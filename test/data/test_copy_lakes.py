@@ -96,6 +96,7 @@ def check_loads(copy, lake, seed):
 
 
 @pytest.mark.parametrize("seed", range(2))
+@pytest.mark.sample(seed=[1])
 def test_each_load_is_one_commit_with_the_result_of_sql(copy, lake, seed):
     check_loads(copy, lake, seed)
 
@@ -130,12 +131,11 @@ def test_columns_change_in_the_commit_of_the_rows(copy, lake, settings):
         assert copy(
             copy.file(content),
             lake.place("t"),
-            evolve=True,
             params={"id": number},
             preview=True,
             **settings,
         )["plan"]
-        copy(copy.file(content), lake.place("t"), evolve=True, params={"id": number}, **settings)
+        copy(copy.file(content), lake.place("t"), params={"id": number}, **settings)
     assert lake.fetch("select * from t order by id") == [
         (1, 10, None, None, None),
         (2, 11, None, "x", None),
@@ -176,13 +176,11 @@ def test_null_and_empty_collections_stay_apart(copy, lake):
 
 def test_widening_rounds_no_stored_value_and_is_bounded(copy, lake, monkeypatch):
     copy(copy.file("id,n\n1,9007199254740993\n"), lake.place("t"), **APPEND)
-    copy(copy.file("id,n\n2,0.5\n"), lake.place("t"), evolve=True, **APPEND)
+    copy(copy.file("id,n\n2,0.5\n"), lake.place("t"), **APPEND)
     assert lake.rows("t") == ["1|9007199254740993.0", "2|0.5"]
     monkeypatch.setattr(definition, "_REWRITE_BYTES_MAX", 1)
-    assert "would rewrite" in copy.error(
-        copy.file("id,n\n3,0.25\n"), lake.place("t"), evolve=True, **APPEND
-    )
-    copy({"path": "in.csv"}, lake.place("t"), evolve=True, mode="replace")
+    assert "would rewrite" in copy.error(copy.file("id,n\n3,0.25\n"), lake.place("t"), **APPEND)
+    copy({"path": "in.csv"}, lake.place("t"), mode="replace")
     assert lake.rows("t") == ["3|0.25"]
 
 
@@ -320,7 +318,7 @@ def test_delta_keeps_the_rules_of_a_table(copy, tmp_path):
     lake = DeltaClient(tmp_path)
     copy(copy.file("id,n\n1,1\n"), lake.place("t"), **APPEND)
     lake.table("t").alter.add_constraint({"positive": "n > 0"})
-    copy(copy.file("id,n\n2,1.5\n"), lake.place("t"), evolve=True, **APPEND)
+    copy(copy.file("id,n\n2,1.5\n"), lake.place("t"), **APPEND)
     copy(copy.file("id,seen\n2,2026-01-01 10:00:00\n"), lake.place("t"), new_columns="add", **MERGE)
     for settings in (APPEND, MERGE):
         assert "cannot write" in copy.error(copy.file("id,n\n3,-1\n"), lake.place("t"), **settings)
@@ -481,7 +479,7 @@ workflow:
           where: day = :day
 """)
     eventually(delta.names, PATIENCE)
-    node.tutti("watch", "mirror", 1)
+    node.tutti("run", "watch", "mirror", 1)
     assert delta.rows("t") == iceberg.rows("t") == ["1|2026-01-05", "2|2026-01-05"]
 
 

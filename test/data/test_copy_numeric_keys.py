@@ -77,7 +77,7 @@ def test_no_comparison_of_text_deletes_decimals_in_sqlite(copy, tmp_path):
 
 def test_a_new_column_of_decimals_in_sqlite_gets_a_warning(copy, tmp_path):
     client = SqliteClient(tmp_path)
-    entries = {"mode": "append", "evolve": True, "columns": {"price": "decimal(12,2)"}}
+    entries = {"mode": "append", "columns": {"price": "decimal(12,2)"}}
     loads = ["id,price\n1,9.50\n", "id,price\n2,10.25\n", "price,fine\n1,0.12345678901234567891\n"]
     created, unchanged, added = (
         copy(copy.file(content), client.place("t"), new_columns="add", **entries).get(

@@ -10,6 +10,7 @@ from host_harness import Host
 
 
 @pytest.mark.parametrize("kind", ["postgresql", "postgresql+psycopg", "mariadb"])
+@pytest.mark.sample(kind=["postgresql"])
 def test_overlapping_first_loads_of_a_partition_leave_its_rows_once(kind, request, tmp_path):
     database = client_of(kind.partition("+")[0], request, tmp_path)
     table = f"overlapped_{kind.rpartition('+')[2]}"

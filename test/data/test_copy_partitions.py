@@ -95,6 +95,7 @@ def check_loads(copy, client, table, seed, rounds):
 
 
 @pytest.mark.parametrize("kind", TARGETS)
+@pytest.mark.sample(kind=["postgresql", "sqlite", "delta", "generic"])
 def test_a_load_reports_the_days_that_it_writes_or_changes(copy, request, tmp_path, table, kind):
     check_loads(copy, target_client(kind, request, tmp_path), table, seed=1, rounds=1)
 
@@ -181,7 +182,7 @@ def test_a_table_without_partitions_changes_as_a_whole(copy, request, tmp_path, 
         ("id,name\n2,South\n1,North\n1,North\n1,North\n", ([{}], [])),
         ("id,name,city\n2,South,Rome\n1,North,\n1,North,\n1,North,\n", ([{}], [])),
     ):
-        report = copy(copy.file(content), place, mode="replace", only_changed=True, evolve=True)
+        report = copy(copy.file(content), place, mode="replace", only_changed=True)
         assert stated(report) == expected
     assert stated(copy(copy.file(content), place, mode="replace", partitions={})) == ([{}], [])
 

@@ -109,7 +109,7 @@ def test_the_guide(node, tmp_path, monkeypatch):
 DAILY_LOAD = """
 import tutti
 
-@tutti.workflow(edition=2)
+@tutti.workflow
 def copy_daily_python(day: str = "20260103") -> int:
     load = tutti.copy({"path": f"DIRECTORY/{day}.csv"}, {"connection": "copy-daily", "table": "stock"}, mode="replace", where="day = :day",
                       add_columns={"day": day}, columns={"day": "date"}, null_values={"Rate %": ["NA", "0.50"]})
@@ -129,8 +129,7 @@ def test_a_table_follows_daily_files_in_yaml_and_python(node, tmp_path, monkeypa
         "add_columns: {day: $day}, columns: {day: date}, null_values: {Rate %: [NA, 0.50]}"
     )
     node.run(
-        "tutti: 2\n"
-        + workflow(
+        workflow(
             "copy-daily",
             *(
                 f"id: {name}, params: {{day: {day}}}, copy: {{{settings}, preview: {name == 'look'}}}"
@@ -225,7 +224,7 @@ def test_a_file_that_a_python_step_has_written(node, tmp_path, monkeypatch):
 @tutti.step
 def write():
     pathlib.Path("in.csv").write_text("n\\n1\\n")
-@tutti.workflow(edition=2, fail_on_warning=True)
+@tutti.workflow(fail_on_warning=True)
 def written():
     write()
     tutti.sql("create table t as from 'in.csv'", connection="written", retries=0)()
@@ -256,7 +255,7 @@ def test_partitions_cursors_and_directories_on_a_node(node, tmp_path):
             "where: \"day = :day and '$a' = char(36, 97)\"}",
             f"id: c, copy: {{from: {{{table}}}, to: {{{table}_2}}, mode: append, cursor: {{column: id, start: 2}}}}",
         )
-        + "  day: '2026-01-15'\n"
+        + "  params: {day: '2026-01-15'}\n"
     )
     outputs = node.get("/workflows/copy-days/instances/1/runs/1/steps/c/attempts/latest")["params"]
     assert [outputs[name]["evaluated_result"] for name in ("row_count", "cursor")] == [1, "2"]
@@ -281,7 +280,7 @@ def copy_one_day(day: int = 7) -> int:
 CHECKED_MIRROR = """
 import tutti
 
-@tutti.workflow(edition=2)
+@tutti.workflow
 def copy_mirror_python(label: str = "now()", lowest: int = 2) -> int:
     load = tutti.copy({"path": "DIRECTORY/in.csv"}, {"connection": "copy-mirror", "table": "t"}, mode="merge", key="id", delete_missing=True,
                       check="select id from new_rows where id < :lowest and '$a' = chr(36) || 'a'", expect="no_rows", add_columns={"label": label})
@@ -299,7 +298,7 @@ def test_a_checked_mirror_in_yaml_and_python(node, tmp_path, monkeypatch):
         f"from: {{path: {tmp_path}/in.csv}}, to: {{connection: copy-mirror, table: t}}, mode: merge, key: [id], delete_missing: true, "
         "expect: {min: $least}, add_columns: {label: $label, name: 'file_name(${first}*.csv)'}"
     )
-    definition = "tutti: 2\n" + workflow(
+    definition = workflow(
         "copy-mirror", f"id: a, params: {{label: now(), first: i, least: 2}}, copy: {{{settings}}}"
     )
     for content, code in (("id\n1\n2\n", 0), ("id\n3\n", 1)):
@@ -320,8 +319,7 @@ def test_two_steps_write_the_sheets_of_one_file_of_the_run(node, tmp_path):
     (tmp_path / "in.csv").write_text("n\n1\n")
     settings = f"copy: {{from: {{path: {tmp_path}/in.csv}}, to: {{path: report.xlsx, sheet: %s}}}}"
     node.run(
-        "tutti: 2\n"
-        + workflow(
+        workflow(
             "copy-sheets",
             f"id: a, {settings % 'A'}",
             f"id: b, input_files: {{report.xlsx: a/report.xlsx}}, {settings % 'B'}",

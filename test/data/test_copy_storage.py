@@ -118,6 +118,7 @@ def test_partitions_are_replaced_and_appended(copy, at):
     assert ids(copy, at("sales")) == [1, 2, 3]
 
 
+@pytest.mark.sample(at=["local", "sftp"])
 def test_a_column_that_a_backfill_has_added_keeps_its_type(copy, at):
     target = at("sales", partition_by=["day"])
     copy(copy.file("day,id\n3,3\n"), target)
@@ -191,6 +192,7 @@ def test_directories_as_spark_writes_them(copy):
     assert "Delta" in copy.error({"path": "text"}, preview=True)
 
 
+@pytest.mark.sample(at=["local", "sftp"])
 def test_the_files_of_a_hudi_or_iceberg_table_are_neither_read_nor_replaced(copy, at):
     for name in (
         "hudi/2026/01/a.parquet",
@@ -348,6 +350,7 @@ def test_sftp_verifies_the_host_key_and_classifies_errors(sftp):
     assert failure(sftp.connection() | {"url": f"sftp://etl@{free_address()}/"})[1]
 
 
+@pytest.mark.sample(at=["local", "sftp"])
 def test_the_target_is_no_part_of_the_source(copy, at):
     copy(copy.file(DAYS), at("in/a.csv"))
     copy(at("in/*.csv"), at("in/all.csv"))

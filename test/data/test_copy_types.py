@@ -95,6 +95,7 @@ def check_pair(copy, request, tmp_path, source_kind, target_kind, seed):
 
 @pytest.mark.parametrize("target", PLACES)
 @pytest.mark.parametrize("source", PLACES)
+@pytest.mark.sample(source=["postgresql", "parquet"])
 def test_values_survive_in_a_new_table(copy, request, tmp_path, source, target):
     refused = check_pair(copy, request, tmp_path, source, target, 0)
     assert len(refused) == REFUSALS.get(source, {}).get(target, 0), refused

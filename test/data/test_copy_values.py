@@ -413,9 +413,9 @@ def test_one_column_of_lists(copy):
 def test_an_identifier_never_becomes_a_number(copy, postgres, pg):
     copy(copy.file("id,zip\n1,80331\n"), pg("zips"), mode="append")
     for value in ("01067", "12E3", " 007", "+4930123456"):
-        for columns in ({}, {"zip": "text"}):
+        for settings in ({}, {"columns": {"zip": "text"}, "evolve": False}):
             assert 'row 2, column "zip"' in copy.error(
-                copy.file(f"id,zip\n2,{value}\n"), pg("zips"), mode="append", columns=columns
+                copy.file(f"id,zip\n2,{value}\n"), pg("zips"), mode="append", **settings
             )
     copy(copy.file("id,zip\n2,01067\n"), pg("zips"), mode="append", columns={"zip": "integer"})
     assert postgres.psql("select zip from zips order by id") == "80331\n1067"

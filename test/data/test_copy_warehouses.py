@@ -114,7 +114,7 @@ def test_a_missing_schema_is_created(copy, database, table):
 
 def test_an_empty_column_gets_its_type_later(copy, database, table):
     for content in ("id,n,note\n1,,\n", "id,n,note\n2,9.5,a\n3,1200.5,b\n"):
-        copy(copy.file(content), database.place(table), mode="append", evolve=True)
+        copy(copy.file(content), database.place(table), mode="append")
     assert database.run(f"select max(n), max(note), count(*) from {table}") == "1200.5|b|3"
 
 
@@ -190,7 +190,7 @@ def test_a_sql_step_binds_a_date(copy, database, table, tmp_path):
 
 def test_integers_are_widened(copy, database, table):
     for content in ("id,n\n1,10\n", "id,n\n2,10.5\n"):
-        copy(copy.file(content), database.place(table), mode="append", evolve=True)
+        copy(copy.file(content), database.place(table), mode="append")
     assert database.run(f"select sum(n) from {table}") == "20.5"
 
 

@@ -59,7 +59,7 @@ def test_a_non_retryable_platform_failure_is_final(node):
     )
     node.run(
         workflow(
-            "final", f"{PLATFORM_RETRY}, type: shell, script: 'cp {outputs} $$TUTTI_OUTPUT; exit 1'"
+            "final", f"{PLATFORM_RETRY}, type: shell, script: 'cp {outputs} $TUTTI_OUTPUT; exit 1'"
         ),
         code=1,
     )
@@ -70,7 +70,7 @@ def test_max_steps_may_be_quoted(node):
     assert store_connection(node, "quoted", "sqlite://", max_steps="4")["max_steps"] == 4
 
 
-def test_an_interrupted_connection_test_leaves_no_workflow(node):
+def test_an_interrupted_connection_test_finishes_and_frees_the_connection(node):
     store_connection(node, "busy", "sqlite://", max_steps=1)
     node.push(workflow("holder", "type: shell, script: sleep 600, tags: ['connection:busy']"))
     node.tutti("run", "holder", "--detach")
@@ -93,7 +93,9 @@ def test_an_interrupted_connection_test_leaves_no_workflow(node):
         test.send_signal(signal.SIGINT)
     node.tutti("stop", "holder", 1)
     assert test.returncode == 130
-    eventually(lambda: "connection-test" not in json.dumps(node.get("/workflows")))
+    run = "/workflows/connection-test.trial-ana/instances/1/runs/1"
+    eventually(lambda: node.get(f"{run}/status")["status"] == "SUCCEEDED")
+    eventually(lambda: not any(tag["running"] for tag in node.get("/tag-permits")["elements"]))
 
 
 def test_a_templated_job_reads_a_query_file(node):

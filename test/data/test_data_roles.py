@@ -33,7 +33,7 @@ def caller(secured):
 
 
 def workflow(job, keys="", name="report", owner="ana"):
-    return f"workflow:\n  id: {name}\n  owner: {owner}\n  table: orders\n  part: 1\n  {keys}\n  jobs:\n    - job: {{id: work, {job}}}\n"
+    return f"workflow:\n  id: {name}\n  owner: {owner}\n  params: {{table: orders, part: 1}}\n  {keys}\n  jobs:\n    - job: {{id: work, {job}}}\n"
 
 
 @pytest.mark.parametrize(
@@ -44,7 +44,7 @@ def workflow(job, keys="", name="report", owner="ana"):
                 "sql: {connection: shop, query: 'select * from IDENTIFIER(:table)'}",
                 "sql: {connection: shop, query: ['select 1', 'select * from identifier ( :name )'], params: {name: '${table}'}}",
                 "sql: {connection: shop, query: 'select * from IDENTIFIER(/* ) */ :table -- name\n\n      )'}",
-                "source: '${table}', sql: {connection: shop, query: 'select * from IDENTIFIER(:source)'}",
+                "params: {source: '${table}'}, sql: {connection: shop, query: 'select * from IDENTIFIER(:source)'}",
                 "copy: {from: {connection: shop, query: 'select * from IDENTIFIER(:table)'}, preview: true}",
             ]
         )

@@ -90,14 +90,13 @@ def test_the_example_runs_from_a_bundle(node, project):
 
 
 @pytest.mark.parametrize("name", ["marts.yaml", "marts.py"])
+@pytest.mark.sample(name=["marts.yaml"])
 def test_the_first_example_of_the_guide_builds_into_the_users_database(project, tmp_path, name):
     guide = (ROOT / "docs/integrations/dbt.md").read_text()
     workflow, command = re.findall(r"```\w+\n(.*?)```", guide, re.DOTALL)[:2]
     if name == "marts.py":
         call = re.search("In Python, write `(.*?)`", guide)[1]
-        workflow = (
-            f"import tutti\n@tutti.workflow(edition=2)\ndef marts(minimum: int = 10):\n    {call}\n"
-        )
+        workflow = f"import tutti\n@tutti.workflow\ndef marts(minimum: int = 10):\n    {call}\n"
     (project / name).write_text(workflow)
     done = subprocess.run(
         [BIN / "tutti", *command.replace("marts.yaml", name).split()[1:]],

@@ -68,7 +68,7 @@ def push(node, form, workflow_id, **keys):
         node.tutti(
             "push",
             node.file(
-                f"tutti: 1\nworkflow: {json.dumps({'id': workflow_id, 'jobs': jobs, **keys})}",
+                f"tutti: 2\nworkflow: {json.dumps({'id': workflow_id, 'jobs': jobs, **keys})}",
                 "defaults.yaml",
             ),
         )

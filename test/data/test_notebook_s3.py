@@ -21,7 +21,8 @@ def notebook_node(start_node):
 
 
 def workflow(notebook, keys=""):
-    return f"workflow:\n  id: report\n  owner: ana\n  day: monday\n  jobs:\n    - job: {{id: a, {keys}notebook: {json.dumps(notebook)}}}\n"
+    job = f"id: a, {keys}notebook: {json.dumps(notebook)}"
+    return f"workflow:\n  id: report\n  owner: ana\n  params: {{day: monday}}\n  jobs:\n    - job: {{{job}}}\n"
 
 
 def test_a_notebook_is_read_from_and_written_to_s3(notebook_node, minio):

@@ -61,4 +61,4 @@ def test_the_examples_of_the_page_run(node: Node) -> None:
         assert "published 2 rows, deleted 42" in node.tutti("run", "examples", "-o", "text").stdout
         assert database.execute("select * from checked_orders").fetchall() == [(1,), (2,)]
         assert database.execute("select * from events").fetchall() == [("2999-01-01",)]
-    assert re.search(r"orders-\d+\.csv", node.tutti("files", "examples", "latest").stdout)
+    assert re.search(r"orders-\d+\.csv", node.tutti("run", "files", "examples", "latest").stdout)

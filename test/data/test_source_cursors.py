@@ -59,7 +59,7 @@ def test_a_replay_starts_a_workflow_that_was_pushed_late(node, archive):
     source.push(**directory(archive), **BEGINNING)
     source.events(5)
     node.push(
-        "workflow: {id: late, owner: ana, file: x, start_on: {late: {key: $file}}, jobs: [job: {id: a, type: noop}]}"
+        "workflow: {id: late, owner: ana, params: {file: x}, start_on: {late: {key: $file}}, jobs: [job: {id: a, type: noop}]}"
     )
     source.delete()
     source.push(**directory(archive), **BEGINNING)

@@ -19,7 +19,7 @@ from tutti._data import s3
 from tutti._data.connection import Connection
 
 BEARER = {"Authorization": "Bearer a-bearer-token"}
-READER = """tutti: 1
+READER = """tutti: 2
 workflow:
   id: NAME
   owner: ana
@@ -181,7 +181,7 @@ def assert_steps_read(node, source):
 def test_steps_read_their_events_from_a_file_and_with_a_command(node):
     node.push(READER.replace("NAME", "read"))
     assert_steps_read(node, Source(node, "read", **hook()))
-    assert "ä b.csv" in node.tutti("events", "read", "-o", "text").stdout
+    assert "ä b.csv" in node.tutti("step", "events", "read", "-o", "text").stdout
     node.tutti("run", "read", code=1)
     assert (
         eventually(lambda: node.tutti("logs", "read", 2, "file", "-o", "text").stdout).strip()

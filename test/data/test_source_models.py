@@ -33,10 +33,12 @@ def small_backlog(monkeypatch):
     monkeypatch.setattr(backlog, "_PAGES_MAX", 2)
 
 
-def as_release_0_3(poller, fields):
-    """What a member of that release leaves when it has run the last check."""
+def with_oldest_cursor(poller, fields):
+    """The first stored cursors had only these fields, and no pages. `known` had the digests."""
     if poller.cursor:
-        poller.cursor = {name: poller.cursor[name] for name in fields}
+        known = " ".join(poller.options["pages"].values())
+        poller.cursor = {name: (poller.cursor | {"known": known})[name] for name in fields}
+        poller.options["pages"] = {}
 
 
 class Directory:
@@ -125,14 +127,10 @@ def test_a_time_window_through_an_upgrade_and_an_overflow(seed, monkeypatch):
     for _ in range(5):
         directory.add(dice.randrange(1, 10**8))
     old = list(directory.files.values())
-    settings = {"pattern": "*", "settle_ms": 0} | ({"lookback_ms": LOOKBACK_MS} if seed % 2 else {})
+    # With a lookback, the cursor is a time window, as the oldest ones all are.
+    settings = {"pattern": "*", "settle_ms": 0, "lookback_ms": LOOKBACK_MS}
     poller = Poller(
-        directory.run,
-        settings,
-        from_beginning=False,
-        create_time=directory.now,
-        limit=4,
-        pages=None,
+        directory.run, settings, from_beginning=False, create_time=directory.now, limit=4
     )
     directory.now += LOOKBACK_MS
     sent, upgrade, forms = set(), dice.randrange(12), set()
@@ -145,11 +143,11 @@ def test_a_time_window_through_an_upgrade_and_an_overflow(seed, monkeypatch):
             if file.params["n"] not in sent or dice.random() > 0.02
         }
         if index <= upgrade:
-            as_release_0_3(poller, ("floor", "slots"))
-        if index == upgrade:
-            poller.options["pages"] = {}
+            with_oldest_cursor(poller, ("floor", "slots"))
+        if index == upgrade and not seed % 2:
+            del settings["lookback_ms"]
         sent.update(event["n"] for event in poller.check()["sent"])
-        while any(name.startswith(backlog.PREFIX) for name in poller.options["pages"] or ()):
+        while any(name.startswith(backlog.PREFIX) for name in poller.options["pages"]):
             sent.update(event["n"] for event in poller.check()["sent"])
         forms.add(poller.cursor.get("seen"))
         directory.now += dice.choice([0, 500, 40_000, 2 * LOOKBACK_MS])
@@ -214,14 +212,11 @@ def test_a_query_with_a_cursor(seed, tmp_path):
     columns = change_query(["n", "at", "a"])
     existing = insert(12)
     expected = existing if seed % 2 else []
-    poller = Poller(
-        sql.run, settings, connection, from_beginning=seed % 2 == 1, limit=2, pages=None
-    )
+    poller = Poller(sql.run, settings, connection, from_beginning=seed % 2 == 1, limit=2)
     sent, upgrade = [event["n"] for event in poller.drain()], dice.randrange(4)
     for index in range(15):
         if index <= upgrade:
-            as_release_0_3(poller, ("column", "value", "known"))
-            poller.options["pages"] = {} if index == upgrade else None
+            with_oldest_cursor(poller, ("column", "value", "known"))
         has_lost_column = False
         if index > upgrade and dice.random() < 0.4:
             before, columns = (

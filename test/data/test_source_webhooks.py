@@ -82,7 +82,7 @@ def s3_record(key, name="ObjectCreated:Put"):
 
 def test_a_signed_delivery_starts_one_run_however_often_it_comes(node):
     node.push(
-        "workflow: {id: hooked, owner: ana, n: 0, start_on: {hooks/signed: {n: $n}}, jobs: [job: {id: a, type: noop}]}"
+        "workflow: {id: hooked, owner: ana, params: {n: 0}, start_on: {hooks/signed: {n: $n}}, jobs: [job: {id: a, type: noop}]}"
     )
     source = webhook(node, "hooks/signed", verify="standard", params={"n": "/export/n"})
     first, second = (json.dumps({"export": {"n": n}}) for n in (1, 2))

@@ -16,6 +16,7 @@ from partition_harness import DAY, push, trigger_state, wait_for_runs
 from pyiceberg.catalog import load_catalog
 from role_harness import MANUAL, User, grant
 from source_harness import Source
+from yaml_format import maestro_format
 
 import tutti
 
@@ -126,7 +127,7 @@ def test_a_failing_source_shows_everywhere_and_recovers(node, tmp_path):
             ]
         )
     )
-    assert "flaky/files" in node.tutti("attention", "-o", "text").stdout
+    assert "flaky/files" in node.tutti("status", "-o", "text").stdout
     assert message in node.tutti("source", "list", "-o", "text").stdout
     metrics = node.call("GET", "/metrics", base="").body.decode()
     assert float(metrics.split('tutti_source_failures{signal="flaky/files"} ')[1].split()[0]) >= 1
@@ -186,7 +187,7 @@ def test_the_buckets_of_a_commit_start_one_run_of_their_day_and_at_most_one_more
         **{"from": "beginning"},
     )
     eventually(lambda: trigger_state(node, "buckets")["matches"] == 16)
-    node.tutti("signal", "buckets.released")
+    node.tutti("signal", "send", "buckets.released")
 
     def listed(instance):
         return node.call("GET", f"/workflows/buckets/instances/{instance}/signal-events").json.get(
@@ -319,6 +320,7 @@ def test_a_source_needs_roles_on_its_signal_and_its_connection(secured):
         ("echo $text", True, "SUCCEEDED"),
     ],
 )
+@maestro_format()  # It pastes a value into the script.
 def test_only_a_trusted_source_supplies_code(secured, script, trusted, status):
     name = f"code-{len(script)}-{trusted}"
     secured.tutti("secret", "set", "hook", "--file", secured.file("a-bearer-token", "key"))

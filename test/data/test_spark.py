@@ -205,7 +205,7 @@ def test_an_invalid_connection_is_rejected(url, options, message):
 )
 def test_a_push_rejects_settings_that_cannot_work(node, settings, message):
     file = node.file(
-        f"workflow:\n  id: invalid\n  owner: ana\n  day: 1\n  jobs:\n    - job: {{id: a, spark: {{{settings}}}}}\n"
+        f"workflow:\n  id: invalid\n  owner: ana\n  params: {{day: 1}}\n  jobs:\n    - job: {{id: a, spark: {{{settings}}}}}\n"
     )
     result = node.tutti("push", file, code=None)
     assert result.returncode != 0

@@ -12,12 +12,13 @@ import tempfile
 import pytest
 import skips
 from harness import PATIENCE, eventually
+from yaml_format import maestro_format
 
 RETRY = "retry: {errors: 2, backoff: 1s}"
 
 
-def workflow(name, job, params=""):
-    return f"workflow:\n  id: {name}\n  owner: ana\n  {params}\n  jobs:\n    - job: {{id: work, {job}}}\n"
+def workflow(name, job, keys=""):
+    return f"workflow:\n  id: {name}\n  owner: ana\n  {keys}\n  jobs:\n    - job: {{id: work, {job}}}\n"
 
 
 def attempt(node, name, run=1):
@@ -46,7 +47,7 @@ def test_rows_feed_a_loop_and_a_preview(node, postgres, dwh):
     done = node.run("""workflow:
   id: sql-rows
   owner: ana
-  minimum: 2
+  params: {minimum: 2}
   dag: sequential
   jobs:
     - job: {id: work, sql: {connection: sql-dwh, query: {file: find.sql}}}
@@ -152,9 +153,10 @@ def test_a_null_reaches_later_steps_only_as_a_default(node):
     - job:
         id: lenient
         type: noop
-        "!last<string>": params.getFromStepOrDefault('newest', 'last_id', 'none')
-        "!totals<array<long>>": params.getFromForeachOrDefault('each', 'sum', 'total', '-1')
-    - job: {{id: strict, type: noop, "!totals<array<long>>": "params.getFromForeach('each', 'sum', 'total')"}}
+        params:
+          "!last<string>": params.getFromStepOrDefault('newest', 'last_id', 'none')
+          "!totals<array<long>>": params.getFromForeachOrDefault('each', 'sum', 'total', '-1')
+    - job: {{id: strict, type: noop, params: {{"!totals<array<long>>": "params.getFromForeach('each', 'sum', 'total')"}}}}
   dag: {{newest: [each], each: [lenient], lenient: [strict, pages]}}
 """),
         code=1,
@@ -180,7 +182,7 @@ def test_duckdb_steps_start_warm_and_paste_only_with_references(node, tmp_path):
         workflow(
             "sql-paste",
             f"sql: {{connection: sql-duck, references: true, result: row, query: {query}}}",
-            "function: max",
+            "params: {function: max}",
         )
     )
     assert (output(node, "sql-paste", "v"), output(node, "sql-paste", "dollar")) == (199_999, "$")
@@ -192,14 +194,14 @@ def test_duckdb_steps_start_warm_and_paste_only_with_references(node, tmp_path):
         ("sql: {connection: a, query: \"select '${day}'\"}", ":day"),
         ("sql: {connection: a, query: [select 1, 'select ${n@other}']}", ":n"),
         ("sql: {connection: a, query: ' ; '}", "sql.query"),
-        ("sql: {connection: a, query: {text: x}}", "sql.query"),
+        ("sql: {connection: a, query: {text: x}}", 'unknown key "text"'),
         ("sql: {connection: a, query: {file: missing.sql}}", "missing.sql"),
         ("sql: {connection: a, query: select 1, result: all}", "sql.result"),
         ("sql: {query: select 1}", "sql.connection"),
         ("sql: {connection: a, query: select 1, expect: false}", "sql.expect must be"),
         (
             "sql: {connection: a, query: select 1, expect: {minimum: 1}}",
-            "sql.expect.minimum is unknown",
+            'unknown key "minimum"',
         ),
         ("sql: {connection: a, query: select 1, severity: warn}", "requires sql.expect"),
         (
@@ -214,6 +216,7 @@ def test_a_push_rejects_wrong_settings(node, job, named):
     assert named in done.stderr
 
 
+@maestro_format()
 def test_a_worker_type_keeps_its_map(node):
     node.push(workflow("sql-worker", "type: sql, sql: {query: {file: missing.sql}}"))
     assert "missing.sql" in json.dumps(node.get("/workflows/sql-worker/versions/latest"))
@@ -225,7 +228,7 @@ def test_a_worker_type_keeps_its_map(node):
         ("sql-invalid", "sql: {connection: sql-dwh, query: select * from nowhere}", "42P01"),
         (
             "sql-clash",
-            "n: text, sql: {connection: sql-dwh, query: 'create table clash (); select 1 as n'}",
+            "params: {n: text}, sql: {connection: sql-dwh, query: 'create table clash (); select 1 as n'}",
             "column n",
         ),
     ],
@@ -246,7 +249,7 @@ def test_checks_warn_and_fail_in_mariadb(node, mariadb):
         """workflow:
   id: sql-checks
   owner: ana
-  least: 0
+  params: {least: 0}
   dag: sequential
   jobs:
     - job: {id: empty, sql: {connection: sql-shop, query: select max(n) as n from stock where n > 9}}
@@ -330,7 +333,7 @@ class Write:
 def test_a_stop_cancels_the_query(node, postgres, dwh):
     write = Write(node, postgres, "stopped")
     node.tutti("stop", "stopped", 1)
-    node.tutti("watch", "stopped", 1, code=1)
+    node.tutti("run", "watch", "stopped", 1, code=1)
     assert attempt(node, "stopped")["runtime_state"]["status"] == "STOPPED"
     assert write.sessions() == []
     write.release()
@@ -343,7 +346,7 @@ def test_the_query_of_a_killed_process_ends_and_is_retried(node, postgres, dwh):
     os.kill(write.process(), signal.SIGKILL)
     eventually(lambda: write.port not in write.sessions("true"))
     write.release()
-    node.tutti("watch", "killed", 1)
+    node.tutti("run", "watch", "killed", 1)
     assert (attempt(node, "killed")["step_attempt_id"], write.rows()) == (2, 1)
 
 
@@ -354,7 +357,7 @@ def test_a_commit_that_the_process_did_not_see_is_not_repeated(node, postgres, d
     write.release()
     eventually(write.rows)
     os.kill(process, signal.SIGKILL)
-    node.tutti("watch", "unseen", 1)
+    node.tutti("run", "watch", "unseen", 1)
     assert (
         attempt(node, "unseen")["step_attempt_id"],
         output(node, "unseen", "n"),
@@ -370,13 +373,13 @@ def test_a_restart_does_not_repeat_the_commit_of_a_stopped_step(node, postgres, 
     eventually(write.rows)
     node.tutti("stop", "restarted", 1)
     os.kill(process, signal.SIGKILL)
-    node.tutti("watch", "restarted", 1, code=1)
+    node.tutti("run", "watch", "restarted", 1, code=1)
     node.ok(
         "POST",
         "/workflows/restarted/instances/1/actions/restart",
         {"restart_policy": "RESTART_FROM_INCOMPLETE"},
     )
-    node.tutti("watch", "restarted", 1)
+    node.tutti("run", "watch", "restarted", 1)
     assert (attempt(node, "restarted", run=2)["params"]["n"]["evaluated_result"], write.rows()) == (
         [7],
         1,
@@ -398,7 +401,7 @@ def test_nothing_commits_while_the_server_is_down(start_node, postgres, process_
     if process_dies:
         os.kill(write.process(), signal.SIGKILL)
     node = start_node(folder=node.folder)
-    node.tutti("watch", name, 1)
+    node.tutti("run", "watch", name, 1)
     assert (attempt(node, name)["step_attempt_id"], write.rows()) == (1 + process_dies, 1)
 
 
@@ -410,9 +413,9 @@ def test_a_node_without_the_driver_or_uv_says_what_to_install(start_node, tmp_pa
     node.run(workflow("bare", job), code=1)
     assert "duckdb>=" in node.tutti("why", "bare", 1, code=None).stdout
     node.run(workflow("own", f"interpreter: {sys.executable}, {job}"))
-    assert "duckdb==" in node.tutti("drivers", "duckdb").stdout
-    assert "psycopg" not in node.tutti("drivers", "duckdb").stdout
-    node.tutti("drivers", "oracle", code=2)
+    assert "duckdb==" in node.tutti("admin", "drivers", "duckdb").stdout
+    assert "psycopg" not in node.tutti("admin", "drivers", "duckdb").stdout
+    node.tutti("admin", "drivers", "oracle", code=2)
 
 
 def test_a_sandbox_keeps_a_database_file_or_names_the_remedy(start_node, request):

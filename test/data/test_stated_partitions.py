@@ -205,7 +205,7 @@ def test_rows_that_contradict_the_guess_get_a_warning(node, tmp_path):
 PYTHON_WORKFLOW = """
 import tutti
 
-@tutti.workflow(id="builders", edition=2)
+@tutti.workflow(id="builders")
 def builders(day: str = "2026-01-30"):
     query = "select :day as day union all select '2026-02-01'"
     target = {"connection": "py", "table": "copied"}

@@ -64,14 +64,18 @@ def timeline(node, name, step):
     )
 
 
-@pytest.mark.parametrize("job", [TRIM, "id: trim, type: delete_old_rows, connection: events"])
+@pytest.mark.parametrize(
+    "job",
+    [
+        f"{TRIM}, params: {{table: events, keep_days: 2}}",
+        "id: trim, type: delete_old_rows, params: {connection: events, table: events, keep_days: 2}",
+    ],
+)
 def test_a_template_deletes_all_but_the_recent_days(node, database, job):
     database.executescript(
         "delete from events; insert into events values ('2026-01-02'), ('2026-01-03'), ('2026-01-05')"
     )
-    node.run(
-        workflow("trimmed", f"{job}, table: events, keep_days: 2"), "-p", "RUN_TS=1767614400000"
-    )  # 2026-01-05
+    node.run(workflow("trimmed", job), "-p", "RUN_TS=1767614400000")  # 2026-01-05
     assert database.execute("select day from events").fetchall() == [
         ("2026-01-03",),
         ("2026-01-05",),
@@ -82,7 +86,7 @@ def test_write_audit_publish_publishes_only_rows_that_pass(node, database):
     node.push(
         workflow(
             "audited",
-            "id: a, type: write_audit_publish, connection: events, source: raw, table: clean, min_rows: 2",
+            "id: a, type: write_audit_publish, params: {connection: events, source: raw, table: clean, min_rows: 2}",
         )
     )
     database.execute("create table raw (id integer)")
@@ -112,25 +116,25 @@ def test_the_examples_announce_only_what_they_have_published(node, database):
         "create table dated (id, day); insert into dated values (1, '2025-01-01')"
     )
     for job in (
-        "type: write_audit_publish, source: dated, table: announced",
-        "type: delete_old_rows, table: announced",
+        "type: write_audit_publish, params: {connection: events, source: dated, table: announced}",
+        "type: delete_old_rows, params: {connection: events, table: announced}",
     ):
-        definition = workflow(
-            "announcing", f"id: a, connection: events, {job}", "  day: '2026-01-05'\n"
-        )
-        node.run(definition)
+        node.run(workflow("announcing", f"id: a, {job}", "  params: {day: '2026-01-05'}\n"))
     events = node.get("/signals?name=table:events/announced&first=5")["elements"]
     assert [event.get("params") for event in events] == [None]
 
 
 @pytest.mark.parametrize(
     "call",
-    ["export_table, connection: events", "copy_table, copy: {from: {connection: events}}"],
+    [
+        "export_table, params: {connection: events, table: events, format: csv}",
+        "copy_table, params: {table: events, format: csv}, copy: {from: {connection: events}}",
+    ],
 )
 def test_a_template_exports_a_table_as_a_file_of_the_run(node, database, call, tmp_path):
     database.execute("insert into events values ('2026-01-06')")
     node.run(
-        workflow("exported", f"id: a, type: {call}, table: events, format: csv"),
+        workflow("exported", f"id: a, type: {call}"),
         "-p",
         "TARGET_RUN_DATE=20260106",
         "--download",
@@ -148,7 +152,7 @@ def test_dbt_daily_selects_the_tag_and_passes_the_date(node, program):
         f"project: {ROOT}/examples/dbt, connection: memory, program: {program}, tag: finance"
     )
     node.run(
-        workflow("daily", f"id: a, type: dbt_daily, {arguments}"),
+        workflow("daily", f"id: a, type: dbt_daily, params: {{{arguments}}}"),
         "-p",
         "TARGET_RUN_DATE=20260106",
         code=1,
@@ -162,7 +166,7 @@ def test_dbt_daily_selects_the_tag_and_passes_the_date(node, program):
 def test_the_variables_of_a_step_are_merged_with_those_of_its_template(node, program):
     settings = f"project: {ROOT}/examples/dbt, connection: memory, program: {program}, vars: {{team: north}}"
     node.run(
-        workflow("built", f"id: a, type: dbt_tag, tag: finance, dbt: {{{settings}}}"),
+        workflow("built", f"id: a, type: dbt_tag, params: {{tag: finance}}, dbt: {{{settings}}}"),
         "-p",
         "TARGET_RUN_DATE=20260106",
         code=1,
@@ -182,13 +186,16 @@ def test_the_variables_of_a_step_are_merged_with_those_of_its_template(node, pro
     ("job", "message"),
     [
         (TRIM, "[table] is a required parameter"),
-        ("id: trim, type: trim_table, table: events", "[connection] is a required parameter"),
         (
-            "id: trim, type: trim_table, table: a, sql: {connection: events, query: 'select ${table}'}",
+            "id: trim, type: trim_table, params: {table: events}",
+            "[connection] is a required parameter",
+        ),
+        (
+            "id: trim, type: trim_table, params: {table: a}, sql: {connection: events, query: 'select ${table}'}",
             "write :table",
         ),
-        (f"{TRIM}, table: events, keep_days: many", "keep_days"),
-        (f"{TRIM}, table: events, keep_days: 0", "violates the validator"),
+        (f"{TRIM}, params: {{table: events, keep_days: many}}", "keep_days"),
+        (f"{TRIM}, params: {{table: events, keep_days: 0}}", "violates the validator"),
         (
             "id: trim, type: dbt_tag, dbt: {project: /a, connection: events, profiles_dir: a}",
             "either dbt.connection or dbt.profiles_dir",
@@ -209,7 +216,7 @@ def test_a_push_checks_the_params_of_a_template(node, job, message, in_loop):
 @pytest.mark.usefixtures("database")
 def test_a_loop_or_the_workflow_can_supply_a_required_param(node):
     node.run(loop("looped", "table: [events]", TRIM))
-    node.run(workflow("supplied", TRIM, "  table: events\n  keep_days: 5\n"))
+    node.run(workflow("supplied", TRIM, "  params: {table: events, keep_days: 5}\n"))
     node.tutti("run", "supplied", "-p", "keep_days=0", code=1)
     assert "violates the validator" in timeline(node, "supplied", "trim")
 

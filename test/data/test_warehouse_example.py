@@ -70,16 +70,18 @@ def test_the_totals_follow_absent_late_corrected_and_withdrawn_days(node, tmp_pa
         )
         assert "warning" not in pushed.stderr
     node.file('shop,amount\na,"1\n', "truncated.csv").replace(landing / f"{date_of(0)}.csv")
-    eventually(lambda: '"failed"' in node.tutti("attention").stdout)
+    eventually(lambda: '"failed"' in node.tutti("status").stdout)
     assert (
         "Starts 1 run of 1 workflow: 1 failed"
-        in node.tutti("partitions", "table:dwh/sales", "--run", "all", "-o", "text").stdout
+        in node.tutti(
+            "signal", "partitions", "table:dwh/sales", "--run", "all", "-o", "text"
+        ).stdout
     )
     deliver({0: 1, 2: 10})
     deliver({1: 100, 2: 1000})
     execute(f"DELETE FROM sales WHERE day = '{date_of(1)}'")
     del amounts[1]
-    node.tutti("partitions", "table:dwh/sales", "--withdraw", "-p", f"day={date_of(1)}")
+    node.tutti("signal", "partitions", "table:dwh/sales", "--withdraw", "-p", f"day={date_of(1)}")
     eventually(is_up_to_date)
     eventually(
         lambda: (

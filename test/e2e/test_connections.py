@@ -130,7 +130,7 @@ def test_a_url_without_a_password_is_accepted(node, url):
 def test_the_name_must_be_a_literal(node, code):
     node.tutti(
         "push",
-        node.file(workflow("chosen", job(code, "a", "show", "${which}"), which="dwh")),
+        node.file(workflow("chosen", job(code, "a", "show", "${which}"), params={"which": "dwh"})),
         code=4,
     )
 
@@ -148,7 +148,7 @@ def test_a_restart_cannot_select_another_connection(node, code):
         "/workflows/missing/instances/1/steps/a/actions/restart",
         {"restart_policy": "RESTART_FROM_INCOMPLETE", "step_run_params": override},
     )
-    node.tutti("watch", "missing", 1, code=1)
+    node.tutti("run", "watch", "missing", 1, code=1)
     assert "cannot select the connection [other]" in json.dumps(
         step_of(node, "missing")["timeline"]
     )
@@ -175,12 +175,14 @@ def test_max_steps_limits_concurrent_steps_until_it_is_removed(node, code):
     assert node.ok("POST", "/connections", connection("file", "sqlite:///shop.db"))["version"] == 2
     eventually(lambda: statuses() == ["RUNNING", "RUNNING"])
     release.touch()
-    node.tutti("watch", "limited", 1)
+    node.tutti("run", "watch", "limited", 1)
     node.tutti("connection", "delete", "file")
     node.tutti("connection", "delete", "file", code=4)
 
 
-def test_the_test_command_reports_the_result_and_leaves_no_workflow(node):
+def test_the_test_command_reports_the_result_and_leaves_only_a_hidden_trial_that_expires(node):
+    trial = "/workflows/connection-test.trial-ana/versions/latest"
+    assert node.call("GET", trial).status == 404
     database = node.folder / "shop.db"
     node.ok("POST", "/connections", connection("local", f"sqlite:///{database}"))
     failed = json.loads(node.tutti("connection", "test", "local", code=1).stdout)
@@ -190,7 +192,10 @@ def test_the_test_command_reports_the_result_and_leaves_no_workflow(node):
     passed = json.loads(node.tutti("connection", "test", "local").stdout)
     assert passed["ok"]
     assert "shop.db" in passed["message"]
-    eventually(lambda: "connection-test" not in json.dumps(node.get("/workflows")))
+    stored = node.get(trial)
+    assert stored["workflow"]["trial"]
+    assert stored["properties_snapshot"]["retention"] == {"max_age": 3600}
+    assert "connection-test" not in json.dumps(node.get("/workflows"))
 
 
 def test_roles_on_connections(secured, code):
