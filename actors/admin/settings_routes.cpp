@@ -11,7 +11,6 @@
 #include "actors/security/audit/request_notes.hpp"
 #include "actors/security/authentication/jwt.hpp"
 #include "actors/security/secrets/secret_store.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 
 #include <boost/json.hpp>
 
@@ -159,9 +158,6 @@ result<cluster::set_cluster> take_placement_change(config::settings_change& chan
 }
 
 status check_settings_change(const node& owner, const config::settings_change& change) {
-  if (!change.values.empty() && owner.protocol() < engine::protocol_6)
-    return error{ec::precondition_failed, "members of an earlier release would ignore the setting; "
-                                          "upgrade all members first"};
   const auto next = TUTTI_TRY(config::apply_change(owner.settings().state(), change, 0));
   return credential_part::check(config::adopt_all({}, next, {}));
 }

@@ -45,9 +45,9 @@ status check_older_members_stopped(const cluster_seat& seat, const config::node_
       return error{
         ec::precondition_failed,
         fmt::format("node {} at {} is running with protocol {}, and this release needs {} or "
-                    "newer; the data in {} is unchanged. Stop all members before you upgrade "
-                    "them, or start this node with its previous release and upgrade all members "
-                    "one release at a time",
+                    "newer; the data in {} is unchanged. Do a stopped upgrade: stop all members "
+                    "before you start this release. Or start this node with its previous release, "
+                    "and upgrade all members one release at a time",
                     peer->node, address, peer->protocol_min, cluster::spoken.min, options.data)};
   return unit{};
 }

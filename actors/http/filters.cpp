@@ -1,6 +1,5 @@
 #include "actors/http/filters.hpp"
 
-#include "config/options/nearest.hpp"
 #include "runtime/base/duration.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/model/projects/project.hpp"
@@ -13,7 +12,7 @@
 // common workflow filters. A handler reads all its parameters without checking each, and then calls
 // `check`, which returns the first mistake. The reader remembers the names that were read, so
 // `check` can also reject all others: a misspelled filter must not silently return an unfiltered
-// list. `check_leniently` is for older routes, whose clients may send unknown names.
+// list.
 namespace tutti::http {
 
 namespace {
@@ -248,21 +247,6 @@ status filter_reader::check(const std::vector<std::string_view>& ignored) const 
   for (const auto name : known_)
     names.append(names.empty() ? "" : ", ").append(name);
   return bad_request("unknown filter [" + unknown->first + "]; this route accepts " + names);
-}
-
-status filter_reader::check_leniently() const {
-  // An unknown name is rejected only if the query seems to filter: some name is that of a filter,
-  // or one typo away from it. `others` are parameters that are no filters.
-  const std::vector<std::string_view> others{"first",      "last",  "cursor", "enriched",
-                                             "aggregated", "stale", "runs"};
-  const auto is_filter = [&](const auto& parameter) {
-    const auto name = lower(parameter.first.substr(0, 32));
-    return std::ranges::any_of(known_, [&](std::string_view known) {
-      return std::ranges::count(others, known) == 0
-             && config::edit_distance(name, known) <= (known.size() > 1 ? 1U : 0U);
-    });
-  };
-  return mistake_ || std::ranges::any_of(asked_.query, is_filter) ? check(others) : status{unit{}};
 }
 
 std::optional<std::string> cursor_of_all(filter_reader& filters) {

@@ -45,10 +45,6 @@ public:
   /// The first mistake, or else a name that was neither read nor is `ignored`.
   status check(const std::vector<std::string_view>& ignored = {}) const;
 
-  /// For lists whose clients rely on unknown names being ignored: such a name is refused only
-  /// beside a filter, or if it looks like one.
-  status check_leniently() const;
-
 private:
   const request& asked_;
   engine::time_ms now_;

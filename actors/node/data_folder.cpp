@@ -14,7 +14,7 @@ namespace tutti::actors {
 namespace {
 
 /// From 2 on, version N may hold the rows, timers and messages of protocol N + 1.
-constexpr std::int64_t layout_version = 6;
+constexpr std::int64_t layout_version = 7;
 
 struct format {
   std::int64_t version = 0;

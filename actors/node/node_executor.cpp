@@ -22,7 +22,6 @@
 #include "actors/node/settings/settings_part.hpp"
 #include "actors/node/sources/check_jobs.hpp"
 #include "config/options/machine.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/jobs/room.hpp"
 
 #include <caf/send.hpp>
@@ -38,11 +37,8 @@ namespace tutti::actors {
 
 namespace {
 
-/// Whether this member puts step logs into the blob store. It waits for all members to be upgraded,
-/// because one of an earlier release would not let them expire.
 bool stores_member_logs(const node& member) {
-  return !member.settings().current().blob_store.empty()
-         && (member.cluster() == nullptr || member.cluster()->protocol() >= engine::protocol_6);
+  return !member.settings().current().blob_store.empty();
 }
 
 files::log_policy log_policy_of(node& member) {
@@ -64,9 +60,7 @@ files::log_policy log_policy_of(node& member) {
           .is_store_failing = is_failing,
           .may_use_store = [&member] { return stores_member_logs(member); },
           // The rows of a single node would be lost together with its files.
-          .saves_running_logs = [&member] {
-            return member.cluster() != nullptr && member.cluster()->protocol() >= engine::protocol_7;
-          }};
+          .saves_running_logs = [&member] { return member.cluster() != nullptr; }};
 }
 
 } // namespace

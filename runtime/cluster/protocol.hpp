@@ -18,7 +18,7 @@ struct protocol_range {
 };
 
 /// The protocols at which this release serves. Data of all older protocols still opens.
-inline constexpr protocol_range spoken{5, 7};
+inline constexpr protocol_range spoken{7, 8};
 
 /// That of the previous release, which a held upgrade keeps.
 inline constexpr std::uint64_t previous_protocol = spoken.max - 1;

@@ -11,7 +11,6 @@
 namespace tutti::model {
 
 inline constexpr std::int64_t blob_max_bytes = std::int64_t{100} << 30U;
-inline constexpr std::int64_t protocol_5_blob_max_bytes = std::int64_t{5} << 30U;
 /// Bundles are rows, so every member and every snapshot has a copy of each retained version.
 inline constexpr std::int64_t bundle_max_bytes = std::int64_t{64} << 20U;
 inline constexpr std::int64_t param_file_max_bytes = std::int64_t{16} << 20U;

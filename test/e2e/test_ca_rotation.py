@@ -8,7 +8,7 @@ import ssl
 
 import pytest
 from executor_harness import Executor, connected, executor_port, make_token
-from harness import PATIENCE, Cluster, EarlierNode, Node, eventually, free_address
+from harness import PATIENCE, Cluster, Node, eventually, free_address
 from service_harness import Refused, Service, admit, with_port
 
 
@@ -136,12 +136,3 @@ def test_known_clients_outlast_a_rotation_and_unseen_certificates_do_not(tmp_pat
         call_as_service("late.pem", unused_token)
         make_token(node)
         assert len(ca_findings(node)) == 1
-
-
-def test_no_ca_is_rotated_before_all_members_are_upgraded(tmp_path):
-    node = EarlierNode(tmp_path, "--shards", 1, "--listen", free_address())
-    try:
-        assert "upgrade all members" in node.tutti("cluster", "rotate-ca", code=4).stderr
-        assert node.get("/cluster/ca")["generation"] == 0
-    finally:
-        node.stop()

@@ -9,7 +9,7 @@ import pytest
 from admin_shell import rows
 from backup_harness import back_up, final_status, offline, start
 from clock_harness import Clock
-from harness import BIN, CALM_LINKS, PATIENCE, EarlierNode, Node, eventually, free_address
+from harness import BIN, CALM_LINKS, PATIENCE, Node, eventually, free_address
 from secret_harness import set_secret
 
 OPTION = re.compile(
@@ -318,19 +318,6 @@ def test_a_member_that_missed_a_change_waits_for_the_cluster(start_cluster):
     eventually(lambda: late.tutti("cluster", "settings", code=None).returncode == 0)
     assert late.call("POST", "/workflows", "x" * 66_000).status == 413
     assert late.get("/cluster")["settings"]["dead_after_ms"] == 3_600_000
-
-
-def test_no_setting_is_stored_before_all_members_are_upgraded(tmp_path):
-    link = ("--listen", free_address())
-    node = EarlierNode(tmp_path, "--shards", 1, "--steps-max", 5, *link)
-    try:
-        back_up(node, tmp_path / "backup")
-    finally:
-        node.stop()
-    assert not (node.data / "settings").exists()
-    assert not offline(
-        tmp_path, "admin", "restore", "--from", tmp_path / "backup", "--data", tmp_path / "copy"
-    ).get("settings")
 
 
 def test_an_option_that_lacks_its_setting_is_a_usage_error(start_node):

@@ -22,32 +22,28 @@ def make_older(folder, releases=1):
     return version
 
 
-def new_feature(node):
-    """Not `call`, which waits for a cluster that responds with 503."""
-    node.call("POST", "/projects", {"name": "sales"})
-    return node.call_once("PUT", "/api/v3/projects/sales", {"max_secret_bytes": 1000}, {})
+def is_held(node):
+    return "the upgrade is held" in node.tutti("status", "-o", "text", code=None).stdout
 
 
 def test_a_single_node_keeps_its_format_until_it_is_finalized(start_node, tmp_path):
     old = make_older(tmp_path)
     node = start_node(HOLD, folder=tmp_path)
     assert layout(node.data) == old
-    assert "the upgrade is held" in node.tutti("status", "-o", "text", code=None).stdout
-    waiting = new_feature(node)
-    assert (waiting.status, "tutti cluster finalize" in waiting.json["message"]) == (503, True)
+    assert is_held(node)
     for _ in range(2):
         assert node.ok("POST", "/cluster/actions/finalize") == {"finalized": True}
     assert layout(node.data) == old + 1
-    assert new_feature(node).status == 200
+    assert not is_held(node)
     node.stop()
-    assert new_feature(start_node(HOLD, folder=tmp_path)).status == 200
+    assert not is_held(start_node(HOLD, folder=tmp_path))
 
 
 @pytest.mark.parametrize("options", [(), (HOLD,)])
 def test_nothing_is_held_without_the_option_or_without_old_data(start_node, tmp_path, options):
     if not options:
         make_older(tmp_path)
-    assert new_feature(start_node(*options, folder=tmp_path)).status == 200
+    assert not is_held(start_node(*options, folder=tmp_path))
 
 
 def test_a_hold_that_would_skip_a_release_is_rejected(tmp_path):
@@ -75,11 +71,9 @@ def test_one_member_holds_a_cluster_until_another_finalizes_it(start_cluster):
     assert held["upgrade_held"]
     page = cluster[2].tutti("cluster", "status", "-o", "text").stdout
     assert "the upgrade is held by node 1 (not by nodes 2, 3)" in page
-    assert new_feature(cluster[2]).status == 503
     assert "is finalized" in cluster[2].tutti("cluster", "finalize", "-o", "text").stdout
     eventually(lambda: all(x.get("/cluster")["protocol"] == held["protocol"] + 1 for x in cluster))
     assert not cluster[0].get("/cluster")["upgrade_held"]
-    assert new_feature(cluster[0]).status == 200
 
 
 def test_a_finalization_that_waits_for_a_member_promises_no_rollback(start_cluster):
@@ -93,7 +87,7 @@ def test_a_finalization_that_waits_for_a_member_promises_no_rollback(start_clust
     cluster[0].stop()
     eventually(lambda: cluster[1].get("/cluster")["shards"]["serving"] == 4)
     assert cluster[1].ok("POST", "/cluster/actions/finalize") == {"finalized": False}
-    for words in (("cluster", "status"), ("status",), ("doctor",)):
+    for words in (("cluster", "status"), ("status",), ("admin", "doctor")):
         page = " ".join(cluster[1].tutti(*words, "-o", "text", code=None).stdout.split())
         assert "will be finalized when node 1 returns" in page
         assert not re.search("can roll back|roll it back", page)

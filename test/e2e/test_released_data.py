@@ -296,7 +296,7 @@ def test_a_stopped_cluster_opens_without_a_member_which_follows_later(release, t
         eventually(lambda: node.get("/cluster")["protocol"] == newest)
         finish_open_runs(node, recording)
         start_new_runs(node, recording)
-        node.tutti("verify")
+        node.tutti("admin", "verify")
 
 
 def scheduled_days(node, catchup, first, today):

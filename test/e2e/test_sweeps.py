@@ -2,8 +2,8 @@
 
 import signal
 
-from harness import Cluster, EarlierNode, eventually
-from partition_harness import DAY, push, send, start, wait_for_runs
+from harness import eventually
+from partition_harness import push, start, wait_for_runs
 from sweep_harness import check_sweeps, hours, newest, push_hourly, tutti
 
 
@@ -85,30 +85,3 @@ def test_a_filter_takes_the_conditions_of_a_search_and_no_others(node):
         "item_count": 0,
         "items": [],
     }
-
-
-def test_what_the_previous_release_could_do_works_during_an_upgrade(tmp_path):
-    cluster = Cluster(tmp_path, "--shards", 2, size=1, make_node=EarlierNode)
-    try:
-        [node] = cluster
-        push_hourly(node, failures=3)
-        node.tutti("backfill", "hourly", *hours(3), "--wait", code=1)
-        assert tutti(node, "bulk", "restart", "--all", "--yes", "--wait")["counts"]["done"] == 3
-        wait_for_runs(node, "hourly", 6)
-        push_hourly(node)
-        assert (
-            tutti(node, "backfill", "hourly", *hours(4), "--restart-failed", "--wait")["started"]
-            == 4
-        )
-        push(node, "reader", {"wait_for": {"in": DAY}}, day="0")
-        send(node, "in", day="20250101")
-        start(node, "reader", day="20250101")
-        wait_for_runs(node, "reader", 1)
-        send(node, "in", "again", day="20250101")
-        assert tutti(node, "signal", "partitions", "in", "--rerun", "--yes")["restarted"] == [
-            "reader/1"
-        ]
-        many = {"action": "pause", "workflows": [f"w{n}" for n in range(1001)]}
-        assert node.call_once("POST", "/api/v3/bulk-actions", many, None).status == 503
-    finally:
-        cluster.stop()

@@ -56,6 +56,10 @@ void engine_world::load_snapshot(const std::string& name) {
   const std::string bytes{std::istreambuf_iterator<char>{file}, {}};
   const auto snapshot = model::decode<engine_snapshot>(bytes).value();
   REQUIRE(snapshot.shards.size() == shards_.size());
+  REQUIRE(mail_.empty());
+  memories_.clear();
+  timers_.clear();
+  jobs.clear();
   now = snapshot.now;
   uuids_ = snapshot.uuid_count;
   for (std::size_t shard = 0; shard < shards_.size(); ++shard)

@@ -149,7 +149,7 @@ public:
 
   /// Writes rows, timers and clock to test/fixtures/snapshots, for the test of a later migration.
   void save_snapshot(const std::string& name) const;
-  /// @pre nothing has happened in this world
+  /// Replaces the rows, timers and clock. What a test has noted about its own calls stays.
   void load_snapshot(const std::string& name);
 
   /// Moves the clock and fires the timers that are due.

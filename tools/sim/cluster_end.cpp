@@ -203,9 +203,8 @@ verdict cluster_world::run() {
   removals_left_ = 1;
   joins_wanted_ = options_.nodes - 1 + (dice(3) == 0 ? 1 : 0);
   // Without dice, so that the other seeds do what they always did.
-  // A third of the seeds start with one of the earlier releases.
-  const auto earlier = options_.seed % 6 == 0 ? cluster::spoken.min : cluster::spoken.max - 1;
-  next_speaks_ = options_.seed % 3 == 0 ? earlier : cluster::spoken.max;
+  // A third of the seeds start with the previous release.
+  next_speaks_ = options_.seed % 3 == 0 ? cluster::spoken.min : cluster::spoken.max;
   net_.watch = [this](node_no to, link::frame_kind kind, std::string_view payload) {
     check_words(to, kind, payload);
     check_size(kind, payload);

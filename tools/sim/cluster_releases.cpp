@@ -1,7 +1,6 @@
 #include "actors/shard/entity/shard_rows.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/engine/entities/membership/state.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rules/protocol/message_protocol.hpp"
 #include "runtime/model/stored.hpp"

@@ -92,8 +92,7 @@ result<manifest> backup_writer::write_backup() {
   content.name = to_string({settings_.latest_time, settings_.set});
   content.parent = latest_.name;
   content.source = settings_.source_id;
-  content.protocol = settings_.protocol ? std::max(settings_.protocol(), cluster::previous_protocol)
-                                        : cluster::spoken.max;
+  content.protocol = settings_.protocol ? settings_.protocol() : cluster::spoken.max;
   content.login_required = settings_.login_required;
   for (const auto& shard : shards_)
     content.marks.push_back(shard.position);

@@ -104,18 +104,6 @@ error no_blob_service() {
   return {ec::unavailable, "this node has no blob store"};
 }
 
-/// A member of 0.4.0 reads only the first 16 MiB of a bundle. Delete this with protocol 5.
-status check_members_can_unpack(const api_deps& deps, const blobs::upload_piece& piece) {
-  constexpr std::int64_t limit = std::int64_t{16} << 20U;
-  if (!piece.scope.holds_bundles() || piece.size <= limit || !is_before_protocol_6(deps))
-    return unit{};
-  return with_reason({ec::too_large,
-                      fmt::format("a code bundle of {} bytes exceeds the limit of {} MiB, which "
-                                  "applies until all members are upgraded",
-                                  piece.size, limit >> 20U)},
-                     error_reason::blob_too_large, {{"size", piece.size}, {"limit", limit}});
-}
-
 void put_blob(const api_deps& deps, request incoming, const responder& respond) {
   param_reader params{incoming};
   auto piece = upload_piece_of(params);
@@ -123,8 +111,6 @@ void put_blob(const api_deps& deps, request incoming, const responder& respond) 
     return respond(*params.refusal());
   if (!piece || !deps.blobs)
     return respond(to_response(piece ? no_blob_service() : piece.error()));
-  if (const auto ok = check_members_can_unpack(deps, *piece); !ok)
-    return respond(to_response(ok.error()));
   const auto head = *piece;
   piece->bytes = std::move(incoming.body);
   deps.upload_blob(std::move(*piece), [head, respond](const auto& progress) {

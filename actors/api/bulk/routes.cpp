@@ -44,7 +44,7 @@ const engine::row_reader& bulk_rows(const api_deps& deps) {
 
 bulk_store::change_handler respond_with_action(const bulk_store& store, const responder& to) {
   return [store, to](const result<std::int64_t>& id) {
-    reply(to, id ? engine::read_bulk_action_json(store.rows_of(*id), *id) : id.error());
+    reply(to, id ? engine::read_bulk_action_json(store.rows(), *id) : id.error());
   };
 }
 
@@ -235,21 +235,21 @@ void show_bulk(const bulk_store& store, const request& req, const responder& to)
   const auto first = read.int64("cursor").value_or(0);
   if (read.refusal())
     return to(*read.refusal());
-  const auto action = permitted_bulk_action(store.rows_of(id), req, id, access::role::view);
+  const auto action = permitted_bulk_action(store.rows(), req, id, access::role::view);
   if (!action)
     return reply(to, action.error());
   if (first < 0 || first > action->item_count)
     return reply(to, bad_request("cursor must be the next_cursor of an earlier page"));
   const auto is_in_progress = [store, id] {
-    const auto now = engine::read_bulk_action(store.rows_of(id), id);
-    return now && now->end_time == 0 && !bulk_store::is_local(id);
+    const auto now = engine::read_bulk_action(store.rows(), id);
+    return now && now->end_time == 0;
   };
   serve_long_poll(store.deps, read, to,
                   {.owner = engine::bulk_entity(),
                    .key = engine::bulk_action_key(id),
                    .is_in_progress = is_in_progress,
                    .view = [store, id, first] {
-                     return engine::read_bulk_action_json(store.rows_of(id), id, first);
+                     return engine::read_bulk_action_json(store.rows(), id, first);
                    }});
 }
 
@@ -260,11 +260,10 @@ void cancel_bulk(const bulk_store& store, const request& req, const responder& t
     return to(*read.refusal());
   if (!req.query.empty())
     return reply(to, bad_request("this route accepts no parameters"));
-  if (const auto action = permitted_bulk_action(store.rows_of(id), req, id, access::role::run);
-      !action)
+  if (const auto action = permitted_bulk_action(store.rows(), req, id, access::role::run); !action)
     return reply(to, action.error());
   store.change(engine::make_message(engine::cancel_bulk_action{.id = id, .caller = req.user}),
-               bulk_store::is_local(id), respond_with_action(store, to));
+               respond_with_action(store, to));
 }
 
 } // namespace

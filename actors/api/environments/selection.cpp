@@ -7,7 +7,6 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
 #include "runtime/base/text.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/model/environments/names.hpp"
 
 #include <fmt/format.h>
@@ -208,8 +207,6 @@ status select_environment_pattern(const api_deps& deps, request& req, const rout
   if (!model::is_project_name_part(project)
       || !model::is_environment_pattern(model::environment_part_of(pattern)))
     return bad_request("invalid pattern [" + selection + "]: expected one such as sales@pr-*");
-  if (is_before_protocol_6(deps))
-    return engine::not_all_know();
   TUTTI_TRY(actors::require_project(*deps.records, project));
   const auto* key = way.method == "GET" ? "prefix" : "name";
   if (!find_value(req.query, key))

@@ -23,8 +23,6 @@ result<model::project> open_environment(const api_deps& deps, const request& req
 /// `PROJECT@trial-USER` for the caller.
 std::string personal_environment(const request& req, std::string_view project);
 
-bool is_before_protocol_6(const api_deps& deps);
-
 /// Marks the environment. The sweeper then deletes what it owns, and finally its record.
 result<model::project> close_environment(const api_deps& deps, const request& req,
                                          const std::string& name);

@@ -5,7 +5,6 @@
 #include "actors/http/errors.hpp"
 #include "actors/security/authorization/checks.hpp"
 #include "actors/shard/records/record_store.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/model/json.hpp"
 
 #include <fmt/core.h>
@@ -64,9 +63,8 @@ result<boost::json::array> read_push_errors(const request& req, const boost::jso
 }
 
 void replace_push_errors(const api_deps& deps, const request& req, const responder& respond) {
-  if (!deps.records || (deps.protocol && deps.protocol() < engine::protocol_7))
-    return reply(respond, error{ec::conflict, "cannot store the errors of a push until all members "
-                                              "of the cluster are upgraded"});
+  if (!deps.records)
+    return reply(respond, error{ec::unavailable, "this node cannot store the errors of a push"});
   const auto before = stored_push_errors(deps);
   const auto errors = read_push_errors(req, before, deps.now());
   if (!errors)

@@ -62,13 +62,6 @@ struct survey_call {
   filter_reader filters;
   engine::shard_reader rows = deps.rows;
   boost::json::array platform_problems{};
-
-  /// `filters.check` for the lists that older clients use. They rely on the original message about
-  /// an invalid size, and on unknown parameters being ignored.
-  status check_old_list() {
-    TUTTI_TRY(list_size(params, 1));
-    return filters.check_leniently();
-  }
 };
 
 bool filters_runs(const survey::query& x) {
@@ -135,7 +128,7 @@ json_result survey_late(survey_call& call) {
 
 json_result survey_active(survey_call& call) {
   auto asked = run_query(call.filters, 100);
-  TUTTI_TRY(call.check_old_list());
+  TUTTI_TRY(call.filters.check());
   // Without filters or hidden workflows, the plain list of active runs is enough.
   if (!filters_runs(asked) && !call.rows.visible)
     return engine::views::active_runs(call.rows, static_cast<std::int64_t>(asked.first),
@@ -152,7 +145,7 @@ json_result survey_instances(survey_call& call) {
   survey::query asked;
   call.filters.add_statuses(asked);
   call.filters.add_times(asked);
-  TUTTI_TRY(call.filters.check_leniently());
+  TUTTI_TRY(call.filters.check({"first", "last", "cursor", "aggregated", "enriched"}));
   return filters_runs(asked) ? survey::find_instances(call.rows, id, page, aggregated, asked)
                              : engine::views::instances(call.rows, id, page, aggregated);
 }
@@ -162,7 +155,7 @@ json_result survey_workflows(survey_call& call) {
   call.filters.add_statuses(asked, true);
   asked.cursor = call.filters.text("cursor");
   const auto runs = static_cast<std::size_t>(call.filters.number("runs", 20, 0, 20));
-  const auto ok = call.check_old_list();
+  const auto ok = call.filters.check();
   return ok ? survey::find_workflows(call.rows, asked, runs) : ok.error();
 }
 

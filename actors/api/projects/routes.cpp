@@ -11,7 +11,6 @@
 #include "actors/security/secrets/secret_store.hpp"
 #include "runtime/engine/bookkeeping/share/project_limits.hpp"
 #include "runtime/engine/entities/record/quota.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/state/deployment.hpp"
 #include "runtime/model/connections/connection.hpp"
 #include "runtime/model/projects/settings.hpp"
@@ -64,9 +63,6 @@ result<model::project> store_project(const api_deps& deps, const request& req, p
                                      const boost::json::object& changes) {
   auto project = model::with_project_settings(std::move(row.project), changes);
   TUTTI_TRY(project);
-  // An earlier release would drop the limit when it writes the project.
-  if (project->limits.max_secret_bytes && deps.protocol && deps.protocol() < engine::protocol_7)
-    return engine::not_all_know();
   // Steps carry their project's slot limit to the permit entity, which keeps the one with the
   // latest time. So the time must increase, even if the clock does not.
   project->modify_time = std::max(deps.now(), project->modify_time + 1);
@@ -263,10 +259,7 @@ void add_project_routes(route_table& to, const deps_ptr& deps) {
     const auto row = TUTTI_TRY(project_row_in_path(*deps, read.asked()));
     filter_reader filters{read.asked(), deps->now()};
     const auto cursor = cursor_of_all(filters);
-    // Reject unknown parameters only in a request for pages, because released clients may send
-    // others.
-    TUTTI_TRY(filters.text("all").empty() && filters.text("cursor").empty() ? status{unit{}}
-                                                                            : filters.check());
+    TUTTI_TRY(filters.check());
     return usage_with_secrets(*deps, row.project, cursor);
   });
   to.add(needs::admin_cluster, {"POST", all,

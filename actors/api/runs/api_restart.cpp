@@ -129,7 +129,7 @@ void restart_step(const deps_ptr& shared, const request& asked, const responder&
   auto name = instance_name(read);
   auto step_id = read.required_text("stepId");
   read.flag("blocking", true);
-  const auto any_state = read_any_state(read, deps);
+  const auto any_state = read.flag("any_state", false);
   if (read.refusal())
     return to(*read.refusal());
   auto action = read_action_request(asked, name, step_id);

@@ -138,7 +138,7 @@ void serve(const deps_ptr& deps, step_instance_action action, const request& ask
   auto name = instance_name(read);
   engine::act_on_step order{action, read.required_text("stepId"), asked.user,
                             read.flag("blocking", true), 0};
-  const auto any_state = action == step_instance_action::skip && read_any_state(read, *deps);
+  const auto any_state = action == step_instance_action::skip && read.flag("any_state", false);
   if (read.refusal())
     return to(*read.refusal());
   // A retry does not end the step, so there is nothing to wait for.

@@ -67,8 +67,7 @@ private:
   /// Takes the results of the items that have finished, in order. Each one extends the deadline.
   void read_results() {
     for (; next_item_ < item_count_; ++next_item_) {
-      const auto item = engine::read_bulk_item(response_.store.rows_of(action_id_), action_id_,
-                                               next_item_);
+      const auto item = engine::read_bulk_item(response_.store.rows(), action_id_, next_item_);
       if (!item || !engine::is_finished(item->status.state))
         return;
       const auto& outcome = item->status;

@@ -8,7 +8,6 @@
 #include "actors/http/errors.hpp"
 #include "actors/http/gzip.hpp"
 #include "runtime/base/text.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/views/dynamic/failed_calls.hpp"
 #include "runtime/views/iterations/answers.hpp"
 #include "runtime/views/iterations/feed.hpp"
@@ -245,8 +244,6 @@ result<iterations::restart_plan> plan_loop_restart(const api_deps& deps, loop_ca
     return error{ec::bad_request,
                  "restart_policy must be RESTART_FROM_INCOMPLETE or RESTART_FROM_BEGINNING"};
   auto selected = call.selection();
-  if (call.driver && deps.protocol && deps.protocol() < engine::protocol_7)
-    return engine::not_all_know();
   if (call.driver)
     return views::plan_call_restart(deps.rows, *call.driver, selected,
                                     how == "RESTART_FROM_BEGINNING");
@@ -310,8 +307,7 @@ void restart_iterations(const deps_ptr& shared, const request& req, const respon
   const auto is_dynamic = call->driver.has_value();
   if (plan->count == 0)
     return to(empty_action(deps, *action, iterations_restarted(0, is_dynamic, call->run)));
-  auto point = views::find_restart_point(deps.rows, std::move(plan->config),
-                                         !deps.protocol || deps.protocol() >= engine::protocol_6);
+  auto point = views::find_restart_point(deps.rows, std::move(plan->config), true);
   if (!point)
     return to(refused_action(deps, *action, point.error()));
   if (const auto version = call->values.text("version"); !version.empty())

@@ -2,7 +2,6 @@
 
 #include "actors/api/security/permissions.hpp"
 #include "actors/http/errors.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/params/timed_evaluator.hpp"
 
 #include <algorithm>
@@ -79,10 +78,6 @@ result<action_request> read_action_request(const request& req, engine::views::ru
                         .step_id = std::move(step_id),
                         .options = std::move(options),
                         .visible = visibility_for(req.rights)};
-}
-
-bool read_any_state(param_reader& read, const api_deps& deps) {
-  return read.flag("any_state", false) && (!deps.protocol || deps.protocol() >= engine::protocol_6);
 }
 
 request without_action_options(request req) {

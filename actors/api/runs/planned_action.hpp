@@ -20,9 +20,6 @@ struct action_request {
 result<action_request> read_action_request(const request& req, engine::views::run_name target,
                                            std::string step_id = {});
 
-/// The query parameter `any_state`. It is false until all members know it.
-bool read_any_state(param_reader& read, const api_deps& deps);
-
 /// For routes that reject query parameters that they do not know.
 request without_action_options(request req);
 

@@ -10,7 +10,6 @@
 #include "actors/security/projects/class_credentials.hpp"
 #include "actors/security/secrets/secret_store.hpp"
 #include "runtime/engine/entities/workflow/state_store.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/model/airflow_secrets.hpp"
@@ -134,9 +133,6 @@ status airflow_variables::set(const std::string& key, const std::string& value,
                              key, model::airflow_variable_max_bytes, variable_description_max_bytes,
                              variable_part_max_bytes)};
   const auto marked = std::string{variable_value_mark} + value;
-  if ((marked.size() > actors::secret_max_bytes || description_bytes > 0)
-      && is_before_protocol_6(deps_))
-    return engine::not_all_know();
   TUTTI_TRY(deps_.secrets->overwrite(name, marked, description, req_.user, deps_.now()));
   return erase_override(key);
 }

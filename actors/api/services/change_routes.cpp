@@ -7,7 +7,6 @@
 #include "actors/security/authorization/checks.hpp"
 #include "actors/security/projects/project_store.hpp"
 #include "runtime/engine/bookkeeping/index/change_log.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 
 #include <algorithm>
 #include <mutex>
@@ -54,8 +53,6 @@ public:
       ok = require(request_, {access::role::view, access::resource::workflow, workflow});
     if (ok && !project.empty())
       ok = select_project(project);
-    if (ok && query_.signals && encoded_cursor.empty() && is_before_protocol_6(*deps_))
-      ok = engine::not_all_know();
     if (!ok)
       return reply(to_, ok.error());
     if (encoded_cursor.empty())

@@ -166,7 +166,7 @@ void read_reported_result(poll_members& in, engine::worker_report& out) {
     return in.expect(
       "status", "running, succeeded, user_failed, platform_failed, fatally_failed or released");
   out.status = static_cast<engine::report_status>(found - report_status_names.begin());
-  out.outputs_json = engine::guard_outcome(in.object_text("outputs"));
+  out.outputs_json = in.object_text("outputs");
   if (!out.outputs_json.empty() && out.status != engine::report_status::succeeded)
     check_outputs_without_success(in, out);
   out.artifacts_json = in.object_text("artifacts");

@@ -379,8 +379,7 @@ void job_agent::report(const std::string& uuid, const job& target) {
     {.body = pool::job_report{.step = target.step, .step_uuid = uuid, .update = target.update}});
 }
 
-/// Passes on an update of the `log_saver`. Before protocol 7, members take it for a repeated start,
-/// and keep only `log_tail`.
+/// Passes on an update of the `log_saver`, with the end of the log in case this executor is lost.
 void job_agent::report_output(const job& target, engine::job_update update) {
   const auto uuid = update.step_uuid;
   update.is_parked = target.is_parked;

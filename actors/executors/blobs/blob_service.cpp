@@ -291,9 +291,7 @@ status blob_service::check_capacity(const model::blob_scope& scope, std::int64_t
                                   "without a blob store; set the option blob-store on all nodes",
                                   size, engine::row_blob_max_bytes >> 20U)},
       error_reason::blob_store_required, {{"size", size}, {"limit", engine::row_blob_max_bytes}});
-  // Members before protocol 6 cannot read a larger blob, and the shard knows whether there are any.
-  // With an empty digest, this call records no blob, but fails if the size is not allowed.
-  return size > model::protocol_5_blob_max_bytes ? catalog_.record_object(scope, {}, size) : unit{};
+  return unit{};
 }
 
 /// True if the blob is stored. An object that was lost counts as absent, so an upload repairs it.

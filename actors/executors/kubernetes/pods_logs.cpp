@@ -116,7 +116,7 @@ void pods::end_with_log(awaited_pod& x, const pod_seen& now, pod_log& text) {
   auto outputs = text.outputs(&masked);
   update.masked_outputs = params::to_masked_outputs(masked);
   if (outputs)
-    update.outputs_json = engine::guard_outcome(*std::move(outputs));
+    update.outputs_json = *std::move(outputs);
   else if (update.phase == phase::succeeded) {
     // A job whose outputs cannot be read has failed its contract.
     update.phase = phase::failed;

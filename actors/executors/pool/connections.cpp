@@ -9,7 +9,7 @@
 //
 // A member without a majority closes the connection instead of acknowledging. It must not renew a
 // lease while the rest of the cluster gives the jobs up. A second process with the same executor ID
-// is rejected too.
+// is rejected too, and so is an executor whose release is too old.
 namespace tutti::actors {
 
 namespace pool = jobs::pool;
@@ -81,6 +81,10 @@ void executor_pool::on_heartbeat(std::uint64_t link, pool::heartbeat beat) {
   const auto* known = slots_.find(ref.id);
   if (!scheduler_.reaches_majority())
     return from.connection.close("this node does not reach a majority of the members");
+  if (const auto ok = pool::check_executor_release(beat.info.version); !ok) {
+    log::warning("executor-too-old", {{"name", ref.name}, {"why", ok.error().message}});
+    return from.connection.close(ok.error().message);
+  }
   if (known && known->ref.session != ref.session) {
     log::warning("executor-id-in-use", {{"name", ref.name}, {"other", known->ref.name}});
     return from.connection.close("another process with this data directory is connected");

@@ -140,7 +140,7 @@ engine::job_update to_update(const std::string& step_uuid, const worker::job_eve
   news.exit_code = r.exit_code;
   news.signal = r.signal;
   news.out_of_memory = r.out_of_memory;
-  news.outputs_json = engine::guard_outcome(r.outputs_json);
+  news.outputs_json = r.outputs_json;
   news.masked_outputs = params::to_masked_outputs(r.masked_outputs);
   news.message = r.message;
   news.reason = r.reason;

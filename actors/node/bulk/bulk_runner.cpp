@@ -13,9 +13,6 @@
 // `engine::bulk_driver` applies their items. The driver runs only on the leader of that entity's
 // shard and keeps nothing that is not stored, so a new leader simply continues. Each item is
 // checked against the present permissions of the action's author.
-//
-// Until all nodes speak protocol 6, a second, *local* driver applies actions that exist only in
-// this node's memory, and end with the node.
 namespace tutti::actors {
 
 namespace {
@@ -31,20 +28,18 @@ bulk_runner::bulk_runner(node& owner, std::shared_ptr<const http::api_deps> deps
 }
 
 http::bulk_store bulk_runner::store() const {
-  return {.deps = deps_, .local = local_, .wake_driver = [task = task_.make_handle()] {
-            task.wake();
-          }};
+  return {.deps = deps_, .wake_driver = [task = task_.make_handle()] { task.wake(); }};
 }
 
 background_task::time_point bulk_runner::step() {
   if (!has_work())
     driver_.reset();
   else if (!driver_)
-    driver_.emplace(driver_ports(false));
-  const auto session = deps_->read_session();
-  local_driver_.poll(deps_->now());
-  if (driver_)
+    driver_.emplace(driver_ports());
+  if (driver_) {
+    const auto session = deps_->read_session();
     driver_->poll(deps_->now());
+  }
   return background_task::clock::now() + bulk_poll_interval;
 }
 
@@ -58,16 +53,14 @@ bool bulk_runner::has_work() const {
   return stored && engine::bulk_driver::has_work(*stored, deps_->now());
 }
 
-engine::bulk_driver::ports bulk_runner::driver_ports(bool is_local) const {
-  const auto ask = [this, is_local](engine::entity_id to, engine::message_ptr what,
-                                    engine::bulk_driver::response_handler done) {
+engine::bulk_driver::ports bulk_runner::driver_ports() const {
+  const auto ask = [this](engine::entity_id to, engine::message_ptr what,
+                          engine::bulk_driver::response_handler done) {
     auto post = [task = task_.make_handle(),
                  done = std::move(done)](result<engine::answer> response) {
       task.post([done, response = std::move(response)] { done(response); });
       task.wake();
     };
-    if (is_local && to == engine::bulk_entity())
-      return post(local_->decide(*what, deps_->now()));
     node_.ask(std::move(to), std::move(what), std::move(post));
   };
   const auto authorize = [this](const engine::bulk_spec& spec, const std::string& workflow_id) {
@@ -79,8 +72,7 @@ engine::bulk_driver::ports bulk_runner::driver_ports(bool is_local) const {
   return {.rows = deps_->rows,
           .ask = ask,
           .authorize = authorize,
-          .select = std::bind_front(http::select_for_author, deps_),
-          .actions = is_local ? local_.get() : nullptr};
+          .select = std::bind_front(http::select_for_author, deps_)};
 }
 
 } // namespace tutti::actors

@@ -26,17 +26,13 @@ public:
 private:
   background_task::time_point step();
   bool has_work() const;
-  engine::bulk_driver::ports driver_ports(bool is_local) const;
+  engine::bulk_driver::ports driver_ports() const;
 
   node& node_;
   std::shared_ptr<const http::api_deps> deps_;
   /// Applies the stored actions. It exists only while this node leads their shard and there is
   /// work.
   std::optional<engine::bulk_driver> driver_;
-  /// During an upgrade from 0.4.0, actions cannot be stored yet. They are kept in this node's
-  /// memory, and `local_driver_` applies them, whether or not this node leads.
-  std::shared_ptr<http::local_bulk_actions> local_ = std::make_shared<http::local_bulk_actions>();
-  engine::bulk_driver local_driver_{driver_ports(true)};
   background_task task_{"bulk-actions", [this](auto) { return step(); }};
 };
 

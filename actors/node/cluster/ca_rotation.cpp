@@ -6,7 +6,6 @@
 #include "runtime/base/log.hpp"
 #include "runtime/base/units.hpp"
 #include "runtime/cluster/rotation.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 
 #include <algorithm>
 #include <future>
@@ -81,10 +80,6 @@ result<http::authority_response> describe_authorities(node& owner) {
 
 status rotate_authorities(node& owner, std::uint64_t generation, std::int64_t overlap_ms) {
   const auto members = TUTTI_TRY(call_membership(owner, cluster::show_members{}));
-  if (owner.cluster() && members.whole.protocol < engine::protocol_6)
-    return error{ec::precondition_failed,
-                 "the CA cannot be rotated while a member runs an older release; upgrade all "
-                 "members first"};
   // The members' CA comes first, because its rules may reject the rotation.
   if (!members.whole.authority_key.empty())
     TUTTI_TRY(rotate_member_authority(owner, members.whole, generation));

@@ -2,7 +2,6 @@
 #include "runtime/base/log.hpp"
 #include "runtime/base/units.hpp"
 #include "runtime/cluster/rotation.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -93,8 +92,8 @@ void cluster_part::check_certificate() {
       || is_due_for_renewal(*identity, host_->wall_ms() / ms_per_s))
     return ask_for_certificate(cluster::show_members{},
                                std::bind_front(&cluster_part::renew_certificate, this));
-  if (members.whole.protocol < engine::protocol_6
-      || generation > members.whole.authorities.generation)
+  // After a start, the members are not known yet, or only from a replica that is behind.
+  if (members.nodes.empty() || generation > members.whole.authorities.generation)
     return;
   if (auto pinned = cluster::pinned_certificates(members.whole, members.nodes);
       pinned != identity->pinned) {
@@ -166,8 +165,6 @@ status cluster_part::renew_certificate(const engine::cluster_changed& members) {
     log::info("certificate-renewed", {{"ca-generation", std::to_string(generation)}});
     return unit{};
   };
-  if (members.whole.protocol < engine::protocol_6)
-    return install(members);
   const auto current = TUTTI_TRY(link::fingerprint_of(seat_.certificate));
   const auto next = TUTTI_TRY(link::fingerprint_of(own.certificate));
   auto certificates = recorded_certificates(members, self);

@@ -9,6 +9,7 @@
 #include "actors/node/executors/pod_admission.hpp"
 #include "actors/node/file_part.hpp"
 #include "actors/node/node.hpp"
+#include "actors/transport/peer/words.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <algorithm>
@@ -55,9 +56,15 @@ public:
     sessions_[session->port.number] = session;
     node_.executors()->post([session](executor_pool& pool) {
       const auto& port = session->port;
+      // The reason is sent first, so that the executor's log has it.
+      const auto close_with_reason = [send = port.send,
+                                      close = port.close](const std::string& why) {
+        send(static_cast<link::service_word>(link::word::bye), why);
+        close(why);
+      };
       pool.on_connected(
-        port.number,
-        {port.address, std::bind_front(port.send, link::service_word::executor_frame), port.close});
+        port.number, {port.address, std::bind_front(port.send, link::service_word::executor_frame),
+                      close_with_reason});
     });
     in_background_([&member = node_, session] { welcome(member, *session); });
   }

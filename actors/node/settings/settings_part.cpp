@@ -11,7 +11,6 @@
 #include "runtime/base/log.hpp"
 #include "runtime/engine/entities/membership/state.hpp"
 #include "runtime/engine/entities/record/state.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <fmt/format.h>
@@ -73,11 +72,6 @@ void set_settings_members(config::settings_state& state, const cluster::membersh
   });
   for (const auto& member : members.nodes)
     config::report_of(state, member.first);
-}
-
-/// Until all members are upgraded, each uses only its own flags, and stores nothing.
-bool awaits_settings_upgrade(const node& owner) {
-  return owner.protocol() < engine::protocol_6;
 }
 
 } // namespace
@@ -142,8 +136,6 @@ config::settings_state settings_part::state() const {
 }
 
 result<std::string> settings_part::for_new_member() const {
-  if (awaits_settings_upgrade(node_))
-    return std::string{};
   if (!has_reported_)
     return error{ec::unavailable, "the member has not stored its settings yet; try again"};
   auto known = state();
@@ -200,7 +192,6 @@ background_task::time_point settings_part::step(background_task::time_point now)
   const auto has_replica = std::get<0>(found) != 0;
   if (is_member_ && has_replica && found == seen_ && now < next_refresh_)
     return now + settings_poll_interval;
-  const auto is_upgrading = awaits_settings_upgrade(node_);
   // A single node has applied its log once it serves.
   if ((!is_member_ && !node_.serving()) || !refresh()) {
     using std::chrono::milliseconds;
@@ -210,7 +201,7 @@ background_task::time_point settings_part::step(background_task::time_point now)
   }
   seen_ = found;
   backoff_ = {};
-  next_refresh_ = is_upgrading ? now : now + settings_refresh_interval;
+  next_refresh_ = now + settings_refresh_interval;
   // On a single node, only this object changes the settings, so there is nothing to poll.
   return is_member_ ? now + settings_poll_interval : background_task::when_woken;
 }
@@ -292,10 +283,8 @@ status settings_part::try_synchronize(const config::settings_change* request) {
     return unit{};
   }
   apply(next);
-  // Until the protocol is raised, also in a new cluster, `store` succeeds without writing.
-  const auto can_store = !awaits_settings_upgrade(node_);
   auto ok = store(*stored, next);
-  has_reported_ = has_reported_ || (can_store && ok.has_value());
+  has_reported_ = has_reported_ || ok.has_value();
   // Confirm even if the write failed. Otherwise a full disk would leave the node unconfirmed, and
   // keep out the requests that free space.
   if (ok || ok.error().code != ec::conflict)
@@ -308,7 +297,7 @@ status settings_part::store(const stored_settings& before, const config::setting
   // A single node that has never had a setting stores no report either.
   const auto is_blank = before.version == 0 && after.values.empty() && after.default_params.empty()
                         && after.finalized_protocol == 0;
-  if (writes.empty() || awaits_settings_upgrade(node_) || (!is_member_ && is_blank))
+  if (writes.empty() || (!is_member_ && is_blank))
     return unit{};
   const auto response
     = node_.ask_and_wait(engine::records_entity(),
@@ -366,7 +355,7 @@ bool settings_part::adopt_default_params(const config::settings_state& state) {
 }
 
 void settings_part::save(const config::settings_state& state) {
-  if (saved_ == state || awaits_settings_upgrade(node_))
+  if (saved_ == state)
     return;
   const auto ok = write_settings_file(current().data, state);
   if (!ok && saved_)

@@ -1,7 +1,6 @@
 #include "actors/shard/journal/keeper_actor.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/engine/entities/census/state.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/tables.hpp"
 
 #include <caf/send.hpp>
@@ -79,14 +78,9 @@ void shard_keeper::recover() {
     if (auto peer = deps_.peer(to))
       send(peer, wire::letters_wanted{deps_.shard});
   }
-  const auto& protocol = deps_.entity.protocol;
-  const auto is_indexed = !protocol || protocol() >= engine::protocol_6
-                            ? engine::has_use_index(disk)
-                            : result<bool>{true};
-  const auto lacks_retention
-    = (!protocol || protocol() >= engine::protocol_6)
-      && engine::census_lacks_retention(disk, deps_.entity.options->signal_retention_ms,
-                                        deps_.entity.options->partition_retention_ms);
+  const auto is_indexed = engine::has_use_index(disk);
+  const auto lacks_retention = engine::census_lacks_retention(
+    disk, deps_.entity.options->signal_retention_ms, deps_.entity.options->partition_retention_ms);
   if (!is_indexed || !*is_indexed || lacks_retention
       || engine::census_is_outdated(disk, deps_.entity.options->retention))
     deliver({engine::census_entity(deps_.shard), engine::make_message(engine::resume_entity{})},

@@ -302,7 +302,8 @@ status session::check_peer() {
   if (protocol_ < std::max(own_.protocol_min, peer_.protocol_min))
     return error{ec::bad_request, "the other end speaks the protocol " + range_of(peer_)
                                     + ", this one " + range_of(own_)
-                                    + "; upgrade one release at a time"};
+                                    + "; a rolling upgrade covers one release, so stop all "
+                                      "members for a stopped upgrade"};
   return unit{};
 }
 

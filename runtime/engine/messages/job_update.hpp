@@ -54,11 +54,11 @@ struct job_update {
   std::optional<std::string> external_id{};
   std::int64_t external_id_seq = 0; ///< numbers the reports of a running process
   params::masked_outputs masked_outputs{};
-  /// With `failed_to_start`: a `failure_reason`. Empty from nodes of older versions.
+  /// With `failed_to_start`: a `failure_reason`. Empty means `start_failed`.
   std::string reason{};
   model::job_file_report files{};
   std::string failure_log{}; ///< the last lines of standard error of a process that failed
-  std::string excerpt{};     ///< its `error_excerpt`. Older nodes can ignore that.
+  std::string excerpt{};     ///< its `error_excerpt`.
   /// Both with `placed`. The count is that of the `launch_job` that the proposal responds to.
   std::optional<model::executor_ref> executor{};
   std::int64_t dispatch_count = 0;
@@ -73,7 +73,7 @@ struct job_update {
   std::int64_t stdout_bytes = 0;
   std::int64_t stderr_bytes = 0;
   /// With `started`: the process runs a dynamic workflow, and needs no slot while it waits for its
-  /// calls. Older nodes can ignore that.
+  /// calls.
   bool is_parked = false;
   /// The kernel has killed one of its processes. For older members, `signal` is then SIGKILL.
   bool out_of_memory = false;

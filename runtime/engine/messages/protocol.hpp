@@ -7,12 +7,9 @@
 
 namespace tutti::engine {
 
-/// The messages, tables and stored fields that are new since 0.4.0. Older ones need no gate: no
+/// The messages, tables and stored fields that are new since 0.6.0. Older ones need no gate: no
 /// node serves at a protocol below `cluster::spoken.min`.
-inline constexpr std::uint64_t protocol_6 = 6;
-
-/// Those that are new since 0.5.0.
-inline constexpr std::uint64_t protocol_7 = 7;
+inline constexpr std::uint64_t protocol_8 = 8;
 
 struct surroundings;
 

@@ -162,7 +162,7 @@ struct job_credentials {
   ordered_map<std::string> defaults{};
   std::string failure{};
   std::string failure_reason{};
-  /// The step may reach the API through its executor. Always set; executors of 0.4.0 require it.
+  /// The step may reach the API through its executor. Always set; executors of 0.6.0 require it.
   bool allows_relay = false;
 
   template <class Self = job_credentials>
@@ -341,6 +341,10 @@ struct frame {
 
 std::string encode_frame(const frame& message);
 result<frame> decode_frame(std::string_view bytes);
+
+/// Fails for an executor from before the previous release, which would ignore parts of its jobs.
+/// `version` is that of its `executor_info`.
+status check_executor_release(std::string_view version);
 
 /// Whether the update says that nothing of the job runs any more.
 bool is_final(const engine::job_update& update);

@@ -2,7 +2,6 @@
 
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/text.hpp"
-#include "runtime/model/step_types/setting_protocol.hpp"
 
 #include <algorithm>
 
@@ -95,22 +94,12 @@ void add_bound_names(const param_spec& spec, const value& setting,
 
 } // namespace
 
-result<process_command> data_host_command(const command_inputs& inputs, std::string_view entry,
+result<process_command> data_host_command(std::string_view entry,
                                           const std::vector<std::string_view>& drivers) {
   std::string names;
   for (const auto name : drivers)
     names.append(names.empty() ? "" : ",").append(name);
   process_command command{.python = python_launch{.entry = std::string{entry}, .warm = true}};
-  // Executors are upgraded apart from the members, and an older host would ignore newer settings:
-  // that of 0.3.0 would replace a whole table despite `where`. Such a step therefore calls an entry
-  // point that only a new enough host has, so that an older one fails instead.
-  const auto protocol = protocol_of_settings(*find(inputs.definition.type), inputs.settings);
-  if (protocol >= settings_protocol_7)
-    command.python->entry += "_requires_tutti_0_6";
-  else if (protocol >= settings_protocol_6)
-    command.python->entry += "_requires_tutti_0_5";
-  else if (protocol >= settings_protocol_5)
-    command.python->entry += "_requires_tutti_0_4";
   command.env.set(std::string{drivers_variable}, std::move(names));
   return command;
 }

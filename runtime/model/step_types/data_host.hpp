@@ -15,7 +15,7 @@ inline constexpr std::string_view drivers_variable = "TUTTI_DRIVERS";
 inline constexpr std::string_view drivers_of_connections = "connections";
 
 /// @pre `entry` starts with `data_host_package`
-result<process_command> data_host_command(const command_inputs& inputs, std::string_view entry,
+result<process_command> data_host_command(std::string_view entry,
                                           const std::vector<std::string_view>& drivers);
 
 /// Checks the entry `query` of the map at `path`, such as `sql` or `copy.from`.

@@ -62,8 +62,6 @@ struct param_spec {
   bool is_connection = false;
   bool in_form = true;               ///< the web form has a field for it
   std::vector<param_spec> entries{}; ///< of a map with fixed keys
-  /// Set it for an entry that is added to a released type: older nodes must not get the step.
-  std::uint64_t min_protocol = 1;
 };
 
 struct command_inputs {
@@ -112,8 +110,6 @@ struct descriptor {
   pod_support pod = pod_support::none;
   /// A process type whose image is optional, and is ignored if the operator allows that.
   bool prefers_pod = false;
-  /// The protocol of new values or combinations of old entries. An unknown value is null.
-  std::uint64_t (*protocol_of_values)(const value_map& settings) = nullptr;
 
   /// Whether `params` fully describes the entries of `map`.
   bool has_settings() const {

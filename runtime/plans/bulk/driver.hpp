@@ -31,9 +31,8 @@ public:
     std::function<status(const bulk_spec&, const std::string& workflow_id)> authorize{};
     /// `select_page` with the permissions of the author. Null: no page is selected.
     std::function<result<bulk_page>(const row_reader& actions, const bulk_action&)> select{};
-    const row_reader* actions = nullptr; ///< null: the actions are in `rows`
 
-    const row_reader& action_rows() const { return actions ? *actions : rows.of(bulk_entity()); }
+    const row_reader& action_rows() const { return rows.of(bulk_entity()); }
   };
 
   explicit bulk_driver(ports with);

@@ -3,7 +3,6 @@
 #include "runtime/base/invariant.hpp"
 #include "runtime/engine/entities/bulk/reasons.hpp"
 #include "runtime/engine/entities/workflow/version_names.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/state/run_date.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/plans/bulk/assess.hpp"
@@ -191,10 +190,10 @@ private:
   }
 
   /// Caches, for each step of version `number`, the subworkflows whose run strategy would stop one
-  /// run for another. Items store such children only once all nodes speak protocol 6.
+  /// run for another.
   status find_children(std::int64_t number) {
     const auto [by_step, is_new] = children_.try_emplace(number);
-    if (!is_new || !all_speak(protocol_6, context_.around))
+    if (!is_new)
       return unit{};
     auto version = TUTTI_TRY(views::read_version(rows_, workflow_.workflow_id, number));
     if (!version)

@@ -51,14 +51,11 @@ TEST_CASE("a definition without new fields does not raise the protocol of its me
 }
 
 TEST_CASE("a new field of a step needs its protocol in every message") {
-  std::vector<model::step> steps(7);
+  std::vector<model::step> steps(4);
   steps[0].limits.emplace();
   steps[1].job_template.emplace();
   steps[2].strict_template = true;
-  steps[3].strict_outputs = true;
-  steps[4].waits_for_past = true;
-  steps[5].past_steps.emplace();
-  steps[6].cache = model::cache_policy{.ignore = std::vector<std::string>{}};
+  steps[3].past_steps.emplace();
   for (std::size_t index = 0; index < steps.size(); ++index)
     for (const auto& carrier : carriers_of(steps[index]))
       CHECK_MESSAGE(protocol_of(*carrier) == 6, name_of(*carrier), " ", index);
@@ -84,10 +81,10 @@ TEST_CASE("a run limit needs protocol 7 in every message") {
     CHECK_MESSAGE(protocol_of(*carrier) == 7, name_of(*carrier));
 }
 
-TEST_CASE("a template with jobs needs protocol 6, also as a copy") {
+TEST_CASE("a new field in the jobs of a template needs its protocol, also in a copy") {
   model::job_template job_template{.metadata = {}, .definition = model::job_template_definition{}};
   CHECK(protocol_of(*make_message(put_job_template{.what = job_template})) == 1);
-  job_template.definition->steps.emplace();
+  job_template.definition->steps.emplace().emplace_back().limits.emplace();
   CHECK(protocol_of(*make_message(put_job_template{.what = job_template})) == 6);
   CHECK(protocol_of(*make_message(copy_job_template{.version = "v", .what = job_template})) == 6);
 }

@@ -1,6 +1,7 @@
 #include "runtime/engine/entities/permit/entity.hpp"
 #include "runtime/engine/entities/permit/rows.hpp"
 #include "test/support/engine_world.hpp"
+#include "test/support/old_permits.hpp"
 
 using namespace tutti;
 using namespace tutti::engine;
@@ -12,7 +13,6 @@ class permits {
 public:
   permits() {
     around_.rows = &rows;
-    around_.protocol = &protocol_;
   }
 
   test::map_rows rows;
@@ -65,7 +65,7 @@ private:
   void handle(T what) {
     auto mem = load_permits(permits_entity(), rows);
     REQUIRE(mem);
-    auto out = decide(*mem, typed_message{std::move(what)}, around_);
+    auto out = test::decide_before_hand_over(*mem, typed_message{std::move(what)}, around_);
     REQUIRE(out);
     said = out->answer;
     for (auto& x : out->rows)
@@ -88,7 +88,6 @@ private:
   }
 
   surroundings around_;
-  std::function<std::uint64_t()> protocol_ = [] { return 5; };
 
 public:
   /// Happens before the permits hear of themselves for the first time.

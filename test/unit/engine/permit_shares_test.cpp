@@ -1,6 +1,7 @@
 #include "runtime/engine/entities/permit/entity.hpp"
 #include "runtime/engine/entities/permit/rows.hpp"
 #include "test/support/engine_world.hpp"
+#include "test/support/old_permits.hpp"
 #include "test/support/share_model.hpp"
 
 #include <deque>
@@ -17,17 +18,15 @@ constexpr engine::shard_no spread_shards = 7;
 /// The permit entities of all shards. The tags `a` and `b` have the same limit.
 class modeled_permits : public test::shared_capacity {
 public:
-  std::uint64_t protocol;
+  bool is_upgraded;         ///< otherwise the registry manages all permits, as in older releases
   bool delivers_all = true; ///< otherwise the test calls `deliver`
   std::size_t message_count = 0;
 
-  explicit modeled_permits(std::int64_t limit, engine::shard_no shards = 1,
-                           std::uint64_t spoken = 6)
-    : protocol(spoken),
+  explicit modeled_permits(std::int64_t limit, engine::shard_no shards = 1, bool upgraded = true)
+    : is_upgraded(upgraded),
       rows_(shards) {
     options_.shards = shards;
     around_.options = &options_;
-    around_.protocol = &protocol_;
     around_.now = test::share_model::epoch_ms;
     set_limit("a", limit);
     set_limit("b", limit);
@@ -123,7 +122,9 @@ private:
     around_.rows = &rows;
     ++message_count;
     auto memory = engine::load_permits(letter.to, rows).value();
-    const auto out = engine::decide(memory, *letter.what, around_).value();
+    const auto out = (is_upgraded ? engine::decide(memory, *letter.what, around_)
+                                  : test::decide_before_hand_over(memory, *letter.what, around_))
+                       .value();
     for (const auto& row : out.rows)
       if (row.value)
         rows.items[row.key] = *row.value;
@@ -144,8 +145,6 @@ private:
 
   std::deque<test::map_rows> rows_;
   engine::engine_options options_;
-  // NOLINTNEXTLINE(bugprone-capturing-this-in-member-variable): no test copies the fixture
-  std::function<std::uint64_t()> protocol_ = [this] { return protocol; };
   engine::surroundings around_;
   std::set<std::pair<engine::time_ms, engine::shard_no>> timers_;
   std::deque<std::pair<engine::shard_no, engine::envelope>> mail_; ///< with the sender
@@ -172,7 +171,7 @@ class random_permit_steps {
 public:
   explicit random_permit_steps(unsigned seed)
     : random_(seed),
-      permits_(1, static_cast<engine::shard_no>(2 + seed % spread_shards), 5),
+      permits_(1, static_cast<engine::shard_no>(2 + seed % spread_shards), false),
       are_overdue_(seed % 3 == 0) {
     permits_.set_limit("c", 2);
     permits_.set_limit("d", 3);
@@ -183,7 +182,7 @@ public:
   void run() {
     const auto upgrade_id = static_cast<std::int64_t>(random_() % 20);
     for (std::int64_t id = 1; id <= 40 || !tags_.empty(); ++id) {
-      permits_.protocol = id > upgrade_id ? 6 : 5;
+      permits_.is_upgraded = id > upgrade_id;
       if (id <= 40)
         submit(id);
       const auto rests = random_() % 4 == 0;
@@ -297,11 +296,11 @@ TEST_CASE("steps with any tags all start within the limits, and leave no permit 
 
 TEST_CASE("a backlog is handed over in order, and does not move between two full tags") {
   constexpr std::int64_t backlog = 250;
-  modeled_permits permits{1, spread_shards, 5};
+  modeled_permits permits{1, spread_shards, false};
   permits.ask(1000, "a");
   for (auto id = backlog; id > 0; --id)
     permits.ask(id, "ab");
-  permits.protocol = 6;
+  permits.is_upgraded = true;
   for (std::int64_t id = 1001; id <= 1010; ++id) {
     permits.message_count = 0;
     permits.ask(id, id % 2 == 0 ? "a" : "b");

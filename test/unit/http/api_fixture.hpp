@@ -212,7 +212,7 @@ private:
       params::slow_lane{[this] { return [up = hurry] { return up; }; },
                         [this](params::slow_work work) { put_aside.push_back(std::move(work)); }});
     out.make_uuid = [this] { return world.make_uuid(); };
-    out.protocol = [this] { return world.protocol ? world.protocol() : engine::protocol_6; };
+    out.protocol = [this] { return world.protocol ? world.protocol() : engine::protocol_8; };
     out.node = &node_;
     out.changes = changes;
     out.later = [this](std::chrono::milliseconds pause, std::function<void()> call) {

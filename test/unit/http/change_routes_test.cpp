@@ -20,10 +20,3 @@ TEST_CASE("a strict subscription fails at a gap, which a released one reports") 
   CHECK(api.get("/api/v3/changes?cursor=0-9-2-0-0").status == 400);
   CHECK(api.object("/api/v3/changes?cursor=0-0-1-0-0&strict=true").at("cursor") == "0-1-2-0-0");
 }
-
-TEST_CASE("signals are not logged while a member could not read their entries") {
-  test::api_fixture api;
-  api.world.protocol = [] { return engine::protocol_6 - 1; };
-  CHECK(api.get("/api/v3/changes?signals=true").reason == "upgrade_pending");
-  CHECK(api.get("/api/v3/changes").status == 200);
-}

@@ -399,7 +399,7 @@ TEST_CASE("nodes whose protocols do not meet say which they speak") {
   connect(a, b);
   CHECK(a.wait_error()
         == "the other end refused: the other end speaks the protocol 1 to 2, this one 3 to 4; "
-           "upgrade one release at a time");
+           "a rolling upgrade covers one release, so stop all members for a stopped upgrade");
 }
 
 TEST_CASE("who speaks only what the cluster has left behind is cut, and refused from then on") {

@@ -25,7 +25,7 @@ public:
   explicit past_feature(feature_context context) : feature(std::move(context)) {
     enqueue_push(fmt::format(
       R"(workflow: {{id: past, owner: sim, run_strategy: {}, start_on: {{past: {{day: $day}}}},
-          jobs: [job: {{id: add, type: shell, command: add, depends_on_past: true,
+          jobs: [job: {{id: add, type: shell, command: add, depends_on_past: true, wait_timeout: 10s,
                         retry: {{errors: 0, platform: 0}}}}]}})",
       dice(3) == 0 ? "sequential" : "parallel"));
     enqueue(engine::triggers_entity("past"), engine::make_message(engine::await_triggers{}));
@@ -69,7 +69,7 @@ public:
 private:
   void enqueue_calls() {
     enqueue_push(R"(workflow: {id: past_total, owner: sim,
-                               jobs: [job: {id: add, type: noop, depends_on_past: true}]})");
+                               jobs: [job: {id: add, type: noop, depends_on_past: true, wait_timeout: 10s}]})");
     enqueue_push(R"(workflow: {id: past_caller, owner: sim, run_strategy: parallel, dag: sequential,
         jobs: [job: {id: wait, type: sleep, '!sleep_seconds': 'return RUN_DATE == "20230101" ? 3 : 1;'},
                subworkflow: {id: call, subworkflow_id: past_total, subworkflow_version: latest}]})");
@@ -90,7 +90,7 @@ private:
     if (callers.size() != 2 || children.size() != 2
         || attempts(step_of(callers.front().id, "call")).size() != 1)
       return;
-    // Before protocol 6, calls do not take turns.
+    // The later call has not asked for its turn yet.
     if (const auto later = attempts(step_of(callers.back().id, "call"));
         later.size() != 1 || later.front().turn == engine::call_turn::unchecked)
       return;

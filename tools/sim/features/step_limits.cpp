@@ -99,9 +99,8 @@ private:
     const auto strategy = is_sequential
                             ? "sequential"
                             : fmt::format("parallel, workflow_concurrency: {}", 1 + dice(4));
-    // The option makes the push wait for protocol 6, before which running steps cannot be counted.
     push(fmt::format("tutti: 2\nworkflow: {{id: {}, owner: sim, step_concurrency: {}, "
-                     "fail_on_warning: true, run_strategy: {}, dag: {}, jobs: [{}]}}",
+                     "run_strategy: {}, dag: {}, jobs: [{}]}}",
                      step_limits_workflow, newest.limit, strategy,
                      newest.is_chain ? "sequential" : "parallel", jobs));
     for (auto starts = 1 + dice(3); starts > 0; --starts)

@@ -15,7 +15,6 @@ namespace {
 
 struct expected_use_rows {
   std::set<std::string> keys{};
-  std::set<std::string> unindexed_workflows{}; ///< they have the keys of protocol 5
 };
 
 status add_expected_use_rows(const engine::row_reader& shard, const engine::workflow_state& state,
@@ -23,10 +22,8 @@ status add_expected_use_rows(const engine::row_reader& shard, const engine::work
   const auto& id = state.workflow_id;
   const auto stored
     = TUTTI_TRY(engine::read_row<engine::workflow_uses>(shard, engine::rows::uses(id)));
-  if (!stored) {
-    expected.unindexed_workflows.insert(id);
-    return unit{};
-  }
+  if (!stored)
+    return error{ec::corrupt, "the index of uses lacks " + id};
   const auto number = state.active_version != 0 ? state.active_version : state.latest_version;
   const auto version = TUTTI_TRY(
     engine::read_row<model::workflow_version>(shard, engine::rows::version(id, number)));
@@ -62,7 +59,7 @@ status compare_use_index(const engine::row_reader& shard) {
     std::string id{key.substr(key.find('\0') + 1)};
     id.pop_back();
     if (std::ranges::count(facets, static_cast<engine::facet>(key[1])) > 0
-        && expected.keys.erase(std::string{key}) == 0 && !expected.unindexed_workflows.contains(id))
+        && expected.keys.erase(std::string{key}) == 0)
       outcome = error{ec::corrupt, "the index of uses has an obsolete row of " + id};
     return true;
   }));

@@ -21,12 +21,11 @@ constexpr auto uses_workflow = "uses";
 class uses_feature final : public feature {
 public:
   explicit uses_feature(feature_context context) : feature(std::move(context)) {
-    enqueue_push(R"(tutti: 1
+    enqueue_push(R"(tutti: 2
 workflow: {id: uses-early, owner: sim, jobs: [
   job: {id: a, type: shell, sub_type: uses-template, script: work}]})");
-    // The option makes this push wait for protocol 6.
-    enqueue_push(R"(tutti: 1
-workflow: {id: uses, owner: sim, fail_on_warning: false, run_strategy: parallel,
+    enqueue_push(R"(tutti: 2
+workflow: {id: uses, owner: sim, run_strategy: parallel,
   dag: sequential, jobs: [
   job: {id: pause, type: sleep, sleep_seconds: 5},
   job: {id: a, type: noop, announce: {"uses/${workflow_instance_id}": {n: 1}}},

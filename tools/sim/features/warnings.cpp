@@ -26,12 +26,11 @@ class warnings_feature final : public feature {
 public:
   explicit warnings_feature(feature_context context) : feature(std::move(context)) {
     constexpr auto job = "type: shell, script: work, retry_policy: {total_retry_limit: 0}";
-    // The option makes this push wait for protocol 6.
-    enqueue_push(fmt::format(R"(tutti: 1
-workflow: {{id: warnings-child, owner: sim, fail_on_warning: false, run_strategy: parallel, jobs: [
+    enqueue_push(fmt::format(R"(tutti: 2
+workflow: {{id: warnings-child, owner: sim, run_strategy: parallel, jobs: [
   job: {{id: warning_c, {0}}}, job: {{id: warning_d, {0}}}]}})",
                              job));
-    enqueue_push(fmt::format(R"(tutti: 1
+    enqueue_push(fmt::format(R"(tutti: 2
 workflow: {{id: warnings, owner: sim, run_strategy: parallel, jobs: [
   job: {{id: warning_a, {0}}},
   foreach: {{id: each, loop_params: {{n: [1, 2]}}, jobs: [

@@ -3,7 +3,6 @@
 #include "runtime/base/text.hpp"
 #include "runtime/engine/bookkeeping/index/name_grams.hpp"
 #include "runtime/engine/bookkeeping/index/report_extent.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/rows/tables.hpp"
@@ -89,15 +88,14 @@ std::map<std::string, std::string> rows_of_links(const std::string& workflow_id,
   return stored;
 }
 
-/// Writes the difference between the rows of `before` and of `after`. With `may_migrate`, links in
-/// the old single row move to rows by step.
+/// Writes the difference between the rows of `before` and of `after`. Links in the old single row
+/// move to rows by step.
 status write_dataset_links(const std::string& workflow_id, const dataset_links& before,
-                           const dataset_links& after, bool may_migrate, const row_reader& reader,
+                           const dataset_links& after, const row_reader& reader,
                            std::vector<row_change>& out) {
   const auto single_row = TUTTI_TRY(reader.get(dataset_links_key(workflow_id)));
-  const auto was_by_step = !single_row && !before.links.empty();
-  auto obsolete = rows_of_links(workflow_id, before, was_by_step);
-  for (auto& [key, value] : rows_of_links(workflow_id, after, was_by_step || may_migrate))
+  auto obsolete = rows_of_links(workflow_id, before, !single_row);
+  for (auto& [key, value] : rows_of_links(workflow_id, after, true))
     if (const auto known = obsolete.extract(key); !known || known.mapped() != value)
       out.push_back({key, std::move(value)});
   for (const auto& row : obsolete)
@@ -270,15 +268,14 @@ status index_datasets(const std::string& workflow_id, const datasets_used& repor
                   ? result<bool>{true}
                   : has_made_all_calls(before, workflow_id, report, version_id, reader));
   auto after = before;
-  const auto is_by_step = all_speak(protocol_6, ctx);
-  const dataset_link common{
-    .step_id = report.step_id,
-    .instance_id = report.instance_id,
-    .time = report.has_failed ? 0 : ctx.now,
-    .version_id = version_id,
-    .selector = report.selector > report_extent::partial ? report.selector : 0,
-    .driver_step_id = report.driver_step_id,
-    .report_size = is_by_step ? std::ssize(report.inputs) + std::ssize(report.outputs) : 0};
+  const dataset_link common{.step_id = report.step_id,
+                            .instance_id = report.instance_id,
+                            .time = report.has_failed ? 0 : ctx.now,
+                            .version_id = version_id,
+                            .selector = report.selector > report_extent::partial ? report.selector
+                                                                                 : 0,
+                            .driver_step_id = report.driver_step_id,
+                            .report_size = std::ssize(report.inputs) + std::ssize(report.outputs)};
   const auto allowance = sum_of_largest_reports(before, common);
   add_dataset_links(after, report, common);
   if (!report.has_failed) {
@@ -290,7 +287,7 @@ status index_datasets(const std::string& workflow_id, const datasets_used& repor
   after.links.resize(std::min(after.links.size(), dataset_links_max + allowance));
   if (before.links == after.links)
     return unit{};
-  return write_dataset_links(workflow_id, before, after, is_by_step, reader, out);
+  return write_dataset_links(workflow_id, before, after, reader, out);
 }
 
 status prune_datasets(const std::string& workflow_id, const model::workflow* definition,
@@ -306,7 +303,7 @@ status prune_datasets(const std::string& workflow_id, const model::workflow* def
   std::erase_if(after.links, is_removed);
   if (before.links.empty() || (!migrates && before.links == after.links))
     return unit{};
-  return write_dataset_links(workflow_id, before, after, migrates, reader, out);
+  return write_dataset_links(workflow_id, before, after, reader, out);
 }
 
 } // namespace tutti::engine

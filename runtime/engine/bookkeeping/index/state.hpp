@@ -87,7 +87,7 @@ struct catalog_entry {
   std::string calendar_digest{};      ///< empty unless the active version has a calendar
   std::vector<std::string> viewers{}; ///< since protocol 6
   bool has_idle_triggers = false;     ///< since protocol 7
-  /// These three are written only for nodes of protocol 5. Read `workflow_uses` instead.
+  /// Only an entry from before protocol 6 has these three. Read `workflow_uses` instead.
   std::vector<signal_link> links{};
   std::vector<std::string> subworkflows{};
   std::vector<std::string> credentials{};

@@ -7,12 +7,10 @@
 #include "runtime/engine/bookkeeping/index/groups.hpp"
 #include "runtime/engine/bookkeeping/index/run_terms.hpp"
 #include "runtime/engine/bookkeeping/index/uses.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/state/off_causes.hpp"
 #include "runtime/model/calendars/workflow_calendar.hpp"
-#include "runtime/model/connections/connection.hpp"
 #include "runtime/model/trial_ids.hpp"
 
 #include <algorithm>
@@ -24,8 +22,7 @@
 //
 // The facets of a definition follow from its catalog entry and its uses. An update computes the
 // keys before and after, and writes only the difference. The rows join the decision that made the
-// change, so an index is never behind what it describes. Before protocol 6, the uses are stored
-// inside the catalog entry, where older nodes read them.
+// change, so an index is never behind what it describes.
 namespace tutti::engine {
 
 namespace {
@@ -66,25 +63,6 @@ std::set<std::string> scope_keys(const std::string& id, const catalog_entry& ent
   if (!is_active)
     keys.insert(rows::facet_of(facet::inactive, {}, id));
   return keys;
-}
-
-/// Nodes of protocol 5 read the uses from the entry, and know no other keys.
-void list_uses_in_entry(const workflow_uses& row, catalog_entry& entry) {
-  const std::string connection{model::connection_prefix};
-  std::set<std::tuple<use_kind, use_role, std::string>> seen;
-  for (const auto& used : row.uses) {
-    if (!seen.emplace(used.kind, used.role, used.name).second)
-      continue;
-    if (used.kind == use_kind::signal)
-      entry.links.push_back({used.name, used.role, used.step_id});
-    else if (used.kind == use_kind::workflow)
-      entry.subworkflows.push_back(used.name);
-    else if (used.kind == use_kind::secret)
-      entry.credentials.push_back(used.name);
-    else
-      entry.credentials.push_back(connection
-                                  + (used.kind == use_kind::connection ? used.name : "*"));
-  }
 }
 
 /// The rows from which the empty rows of a workflow follow.
@@ -160,19 +138,13 @@ status index_workflow(const workflow_state& state, const model::workflow* defini
   indexed_rows after;
   if (definition) {
     after.entry = catalog_entry_of(state, *definition);
-    after.entry->has_idle_triggers = all_speak(protocol_7, ctx)
-                                     && has_idle_triggers(state, *definition);
+    after.entry->has_idle_triggers = has_idle_triggers(state, *definition);
     auto uses = indexed_uses(state, *definition, before.uses.value_or(workflow_uses{}));
     if (report)
       add_computed_uses(uses, *definition, report->computed);
-    // A new leader may learn of the protocol later than the node that has used it.
-    if (report || before.uses || all_speak(protocol_6, ctx))
-      after.uses = std::move(uses);
-    else
-      list_uses_in_entry(uses, *after.entry);
-    if (after.uses)
-      after.entry->viewers
-        = access::viewers_of(id, access::facts_from(state.internal_id, state.snapshot.properties));
+    after.uses = std::move(uses);
+    after.entry->viewers
+      = access::viewers_of(id, access::facts_from(state.internal_id, state.snapshot.properties));
   } else {
     for (const auto last : end_statuses)
       out.push_back({last_status_key(id, last), std::nullopt});
@@ -186,16 +158,6 @@ status index_workflow(const workflow_state& state, const model::workflow* defini
   out.push_back(
     {rows::catalog(id), after.entry ? std::optional{model::encode(*after.entry)} : std::nullopt});
   return prune_datasets(id, definition, after.uses && !before.uses, reader, out);
-}
-
-bool gets_project_term(const std::string& id, const surroundings& ctx) {
-  if (indexed_project(id).empty())
-    return false;
-  if (all_speak(protocol_6, ctx))
-    return true;
-  // Readers rely on the term once the workflow is indexed, even if a new leader is behind.
-  const auto uses = ctx.rows->get(rows::uses(id));
-  return uses && *uses;
 }
 
 void index_run(const std::string& id, run_table_state& state, std::int64_t instance,

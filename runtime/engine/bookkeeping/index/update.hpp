@@ -19,9 +19,6 @@ status index_workflow(const workflow_state& state, const model::workflow* defini
                       const surroundings& ctx, outcome& decided,
                       const record_uses* report = nullptr);
 
-/// Whether a run that ends now is also indexed by its project (`run_summary::has_project_term`).
-bool gets_project_term(const std::string& id, const surroundings& ctx);
-
 /// Adds a finished run to the list of finished runs and to the search, and updates the workflow's
 /// last status. Does nothing for an unfinished run. The caller writes `state`.
 void index_run(const std::string& id, run_table_state& state, std::int64_t instance,

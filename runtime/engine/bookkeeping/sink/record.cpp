@@ -1,6 +1,5 @@
 #include "runtime/engine/bookkeeping/sink/record.hpp"
 
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/state/signal_events.hpp"
 #include "runtime/model/stored.hpp"
 #include "runtime/params/coerce.hpp"
@@ -105,8 +104,6 @@ void record_event(logged_event event, const surroundings& ctx, outcome& out) {
                            [&](const auto& sink) { return selects_event(sink, event); }))
     return;
   shorten_event_failure(event.failure);
-  if (!all_speak(protocol_6, ctx))
-    event.excerpt.clear();
   shorten_event_datasets(event.inputs);
   shorten_event_datasets(event.outputs);
   if (event.tags.size() > event_list_bytes_max)

@@ -5,7 +5,6 @@
 #include "runtime/engine/entities/blob/entity.hpp"
 #include "runtime/engine/entities/blob/project_bytes.hpp"
 #include "runtime/engine/messages/blob_reasons.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/model/environments/names.hpp"
 
@@ -57,13 +56,6 @@ public:
     auto usage = TUTTI_TRY(usage_of(object.scope));
     if (!usage)
       return refuse(no_instance(object.scope));
-    const auto is_upgraded = all_speak(protocol_6, ctx_);
-    if (!is_upgraded && object.size > model::protocol_5_blob_max_bytes)
-      return refuse(
-        with_reason({ec::too_large,
-                     "a blob above 5 GiB needs a newer release on all members; finish the upgrade"},
-                    error_reason::blob_too_large,
-                    {{"size", object.size}, {"limit", model::protocol_5_blob_max_bytes}}));
     usage->may_have_objects = true;
     out_.answer = workflow_acted{object.scope.workflow_id, object.size, {}};
     // Without a digest, the message only notes that the instance may have objects, so that its
@@ -77,8 +69,8 @@ public:
     if (manifest && manifest->is_complete())
       return unit{};
     // An unfinished upload of rows stays counted, because its chunks stay until the purge.
-    TUTTI_TRY(add(std::move(*usage), 0, object.size, is_upgraded && object.is_member_log));
-    if (is_upgraded && object.is_member_log) {
+    TUTTI_TRY(add(std::move(*usage), 0, object.size, object.is_member_log));
+    if (object.is_member_log) {
       const release_blob release{.blob = {object.scope.workflow_id, object.scope.instance_id,
                                           object.sha256, object.size},
                                  .log_time = ctx_.now};
@@ -87,7 +79,7 @@ public:
     write_row(key, blob_manifest{.size = object.size,
                                  .stored_bytes = object.size,
                                  .is_object = true,
-                                 .checksum = is_upgraded ? object.checksum : ""});
+                                 .checksum = object.checksum});
     return unit{};
   }
 
@@ -195,8 +187,7 @@ private:
              bool is_member_log = false) {
     if (usage.count == 0) {
       usage.project = TUTTI_TRY(project_of_blobs(usage.scope, *ctx_.rows));
-      if (all_speak(protocol_6, ctx_))
-        usage.environment = model::environment_of(usage.scope.workflow_id);
+      usage.environment = model::environment_of(usage.scope.workflow_id);
     }
     return change_usage(std::move(usage), 1, row_bytes, object_bytes, is_member_log);
   }

@@ -6,7 +6,6 @@
 #include "runtime/engine/bookkeeping/sink/rules.hpp"
 #include "runtime/engine/entities/signal/index.hpp"
 #include "runtime/engine/machine/slice_budget.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/state/workflow.hpp"
@@ -59,8 +58,8 @@ status census_processor::on(const count_workflow& x) {
 }
 
 status census_processor::on(const resume_entity&) {
-  // The last walk has failed, or this node has led the shard before it learned of the protocol.
-  if (mem_.state.due == 0 && all_speak(protocol_6, ctx_))
+  // The last walk has failed, or the protocol has risen.
+  if (mem_.state.due == 0)
     mem_.state.use_walks = 0;
   return walk_if_outdated();
 }
@@ -91,12 +90,10 @@ status census_processor::on(const advance_sink& report) {
 /// something that no walk has built yet.
 status census_processor::walk_if_outdated() {
   auto& state = mem_.state;
-  if (all_speak(protocol_6, ctx_)) {
-    const auto kept_ms = ctx_.options->partition_retention_ms;
-    if (std::exchange(state.partition_retention_ms, kept_ms) != kept_ms)
-      state.policy.reset();
-  }
-  if (state.use_walks == 0 && all_speak(protocol_6, ctx_))
+  const auto kept_ms = ctx_.options->partition_retention_ms;
+  if (std::exchange(state.partition_retention_ms, kept_ms) != kept_ms)
+    state.policy.reset();
+  if (state.use_walks == 0)
     state.use_walks = 1;
   else if (state.policy == ctx_.options->retention && state.has_records)
     return unit{};
@@ -185,8 +182,7 @@ void census_processor::request_uses(entity_id owner) {
 }
 
 status census_processor::finish() {
-  if (all_speak(protocol_6, ctx_))
-    TUTTI_TRY(follow_signal_retention());
+  TUTTI_TRY(follow_signal_retention());
   invariant(mem_.state.policy.has_value(), "a census begins with a walk");
   write_row(std::string{census_key}, mem_.state);
   return unit{};

@@ -1,7 +1,6 @@
 #include "runtime/engine/entities/loop/processor.hpp"
 
 #include "runtime/engine/messages/interval_algebra.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/rules/graph/asked_values.hpp"
@@ -61,7 +60,7 @@ status loop_processor::on(const run_ended& x) {
                                  .waited_ms = total_ms(x.waits),
                                  .failed_step = x.failed_job,
                                  .message = x.job_failure});
-  if (x.start_time != 0 && all_speak(protocol_7, ctx_))
+  if (x.start_time != 0)
     extend_path(mem_.state.unreported.path, {x.start_time, x.end_time, x.waits});
   mem_.state.unreported.values = x.values;
   if (auto& report = mem_.state.unreported; report.cause.empty() && !x.cause.empty()) {

@@ -3,11 +3,7 @@
 #include "runtime/engine/entities/deployment/receiver.hpp"
 #include "runtime/engine/entities/permit/roles.hpp"
 #include "runtime/engine/entities/permit/rows.hpp"
-#include "runtime/engine/entities/permit/tag_names.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/model/stored.hpp"
-
-#include <algorithm>
 
 // Routes the messages of a shard's permit entity, which has four roles. It keeps the *claims* of
 // the shard's steps (claims.cpp), and the *queues* of the tags that the shard owns (queues/). One
@@ -32,17 +28,12 @@ result<outcome> decide_permit_role(permits_memory& memory, const message& what,
            : decide_queues(memory, what, ctx);
 }
 
-/// Whether the message starts the hand-over. The first use of permits after all nodes are upgraded
-/// does, so an installation without tags never pays for it.
-bool starts_hand_over(const message& what, const surroundings& ctx) {
+/// Whether the message starts the hand-over. The first use of permits does, so an installation
+/// without tags never pays for it.
+bool starts_hand_over(const message& what) {
   if (const auto* change = what.get_if<change_tag_permit>())
-    return !change->remove && change->limit_time == 0 && all_speak(protocol_6, ctx);
-  // A declared limit proves the protocol, of which this node may not have learned yet.
-  const auto is_declared = [](const wanted_tag& tag) {
-    return tag.limit && parse_declared_tag(tag.name);
-  };
-  const auto* request = what.get_if<ask_permits>();
-  return request && (all_speak(protocol_6, ctx) || std::ranges::any_of(request->tags, is_declared));
+    return !change->remove && change->limit_time == 0;
+  return what.is<ask_permits>();
 }
 
 /// Makes a deployment continue only when its limit applies. The decision has sent two messages: the
@@ -68,7 +59,7 @@ result<outcome> decide(permits_memory& memory, const message& what, const surrou
     return out;
   }
   const auto before = memory.state;
-  const auto hands_over = memory.stage() == hand_over_stage::central && starts_hand_over(what, ctx);
+  const auto hands_over = memory.stage() == hand_over_stage::central && starts_hand_over(what);
   auto out = TUTTI_TRY(hands_over && what.is<ask_permits>()
                          ? decide_claims(memory, what, ctx)
                          : decide_permit_role(memory, what, ctx));

@@ -3,7 +3,6 @@
 #include "runtime/engine/definition/called_workflows.hpp"
 #include "runtime/engine/entities/run/processor.hpp"
 #include "runtime/engine/entities/step/loops/while.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/rules/graph/approvals/missing_approvals.hpp"
@@ -134,9 +133,7 @@ wait_times waits_of_finished_run(const instance_memory& mem) {
 }
 
 /// For the step above a finished child or call, whose time includes that in the queue.
-std::optional<timed_span> span_for_parent(const instance_memory& mem, const surroundings& context) {
-  if (!all_speak(protocol_7, context))
-    return std::nullopt;
+std::optional<timed_span> span_for_parent(const instance_memory& mem) {
   const auto& state = mem.state;
   return span_of_run(mem.run->spec.create_time, {state.start_time, state.end_time, state.waits});
 }
@@ -222,9 +219,9 @@ void run_processor::end_run(run_status own) {
   state.end_time = std::max(ctx_.now, state.start_time);
   state.leaves = mem_.leaves;
   state.waits = waits_of_finished_run(mem_);
-  if (state.launched && !mem_.run->spec.warnings.empty() && all_speak(protocol_6, ctx_))
+  if (state.launched && !mem_.run->spec.warnings.empty())
     state.leaves.warnings.add(warnings_of_start(*mem_.run));
-  if ((state.ending || !state.ended_by.empty()) && all_speak(protocol_6, ctx_))
+  if (state.ending || !state.ended_by.empty())
     state.leaves.warnings.add(skipped_cleanups(mem_));
   state.ending.reset();
   // A request with a precondition may still be repeated.
@@ -248,7 +245,7 @@ void run_processor::tell_parent() {
     const auto& call = mem_.run->loop->spec;
     return send(call.parent,
                 call_finished{call.call_number, call.inline_id, mem_.steps.front().brief.status,
-                              mem_.state.leaves.warnings, span_for_parent(mem_, ctx_)});
+                              mem_.state.leaves.warnings, span_for_parent(mem_)});
   }
   run_ended news{
     spec.instance_id,  spec.run_id, mem_.state.status, mem_.state.start_time, mem_.state.end_time,
@@ -279,7 +276,7 @@ void run_processor::tell_parent() {
   } else if (news.status == run_status::failed || news.status == run_status::timed_out) {
     news.cause = searchable_error(mem_, failure_for_parent());
   }
-  if (!spec.iteration && spec.signals && all_speak(protocol_7, ctx_))
+  if (!spec.iteration && spec.signals)
     news.chain = spec.signals->chain;
   send(std::move(to), std::move(news));
 }
@@ -300,7 +297,7 @@ void run_processor::tell_step() {
   send(child_ended(spec, spec.uuid, mem_.state.status, std::move(*leaves), failure_for_parent(),
                    {.lacks_approval = lacks_approval(mem_),
                     .has_all_approvals = has_all_approvals(mem_)},
-                   span_for_parent(mem_, ctx_)));
+                   span_for_parent(mem_)));
 }
 
 } // namespace tutti::engine

@@ -3,7 +3,6 @@
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/entities/run/processor.hpp"
 #include "runtime/engine/entities/run/progress.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/rules/graph/carried_leaves.hpp"
@@ -146,10 +145,9 @@ status check_step_params_apply(const restart_instance& request,
   return unit{};
 }
 
-bool may_reset(const instance_memory& run, const restart_instance& request,
-               const surroundings& ctx) {
+bool may_reset(const instance_memory& run, const restart_instance& request) {
   return request.any_state && run.state.launched && !run.run->is_call()
-         && !run.run->spec.single_step && all_speak(protocol_6, ctx);
+         && !run.run->spec.single_step;
 }
 
 started restarted_answer(const run_context& run, const step_again& again, time_ms now) {
@@ -199,7 +197,7 @@ status run_processor::on(const restart_instance& x) {
     return refuse(ok.error());
   if (auto ok = check_step_params_apply(x, mem_.run->workflow->workflow.steps); !ok)
     return refuse(ok.error());
-  if (!over() && step_of(x) && !x.child && (!x.version || may_reset(mem_, x, ctx_)))
+  if (!over() && step_of(x) && !x.child && (!x.version || may_reset(mem_, x)))
     return restart_step(with_caller_on_path(x));
   if (!over())
     return refuse(with_reason(bad("Cannot restart workflow instance " + to_string(mem_.id)
@@ -300,7 +298,7 @@ status run_processor::restart_step(const restart_instance& x) {
   auto& id = *step_of(x);
   auto at = mem_.run->workflow->position(id);
   auto step = step_entity(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id, id);
-  const auto any_state = may_reset(mem_, x, ctx_);
+  const auto any_state = may_reset(mem_, x);
   if (at == compiled_workflow::npos || definition_at(at).runs_on
       || (!mem_.steps[at].in_dag && !any_state))
     return refuse(bad("Cannot manually RESTART the step " + to_string(step)

@@ -4,7 +4,6 @@
 #include "runtime/engine/entities/signal/declarations.hpp"
 #include "runtime/engine/entities/signal/rows.hpp"
 #include "runtime/engine/entities/signal/source/index.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 
 #include <algorithm>
 
@@ -58,7 +57,7 @@ status update_signal_grams(const std::string& name, bool had_events, const surro
     const auto exists = last->value.has_value();
     // A signal that had events before this decision already has its grams, or gets them through the
     // census, so a further event costs no read. Erasing is never skipped.
-    if (exists && ((had_events && kind == name_kind::signal) || !all_speak(protocol_6, ctx)))
+    if (exists && had_events && kind == name_kind::signal)
       continue;
     // The name is `lasting`, unlike those that each run of a workflow may replace. The empty owner
     // stands for the signal itself.

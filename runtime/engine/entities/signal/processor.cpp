@@ -16,7 +16,6 @@
 #include "runtime/engine/entities/signal/watch_route.hpp"
 #include "runtime/engine/entities/signal/withdrawal.hpp"
 #include "runtime/engine/machine/slice_budget.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/ids.hpp"
@@ -188,7 +187,7 @@ public:
       return is_erased.error();
     if (*is_erased)
       before_ = mem_.state;
-    if (const auto workflow = announcing_workflow(mem_.name(), ctx_); workflow && *is_erased)
+    if (const auto workflow = announcing_workflow(mem_.name()); workflow && *is_erased)
       send(*workflow, follow_run_ends{.signal = mem_.name(), .is_erased = true});
     out_.answer = workflow_acted{mem_.name(), 0, {}};
     return unit{};
@@ -336,11 +335,9 @@ private:
   /// Whether writes of a table, or ends of runs, may follow the signal's first event. They must not
   /// repeat the events that a workflow announces itself under such a name.
   bool takes_automatic_events(const stored_signal& first) const {
-    if (first.request == reported_event_request)
+    if (first.request == reported_event_request || model::is_table_signal(mem_.name()))
       return true;
-    if (model::is_table_signal(mem_.name()))
-      return all_speak(protocol_6, ctx_);
-    return !first.producer && announcing_workflow(mem_.name(), ctx_);
+    return !first.producer && announcing_workflow(mem_.name());
   }
 
   void store(const stored_signal& x) {
@@ -399,7 +396,7 @@ private:
   }
 
   void deliver(const watch_signal& listener, const stored_signal& event) {
-    record_unblocked(mem_.name(), event.what.seq_id, listener, ctx_, out_);
+    record_unblocked(mem_.name(), event.what.seq_id, listener, out_);
     const auto& to = listener.by;
     auto params = event.what.params.value_or(model::signal_values{});
     if (event.is_repeat && !is_step(to) && !listener.wants_repeats)

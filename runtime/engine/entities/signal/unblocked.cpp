@@ -1,6 +1,5 @@
 #include "runtime/engine/entities/signal/unblocked.hpp"
 
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/tables.hpp"
@@ -15,10 +14,10 @@ std::string rows::unblocked_prefix(std::string_view signal, std::int64_t seq_id)
 }
 
 void record_unblocked(const std::string& signal, std::int64_t seq_id, const watch_signal& listener,
-                      const surroundings& ctx, outcome& out) {
+                      outcome& out) {
   constexpr std::int64_t instances_max = 100;
   const auto& step = listener.outer_step ? *listener.outer_step : listener.by.who;
-  if (step.kind != entity_kind::step || is_inline(step.workflow_id) || !all_speak(protocol_6, ctx))
+  if (step.kind != entity_kind::step || is_inline(step.workflow_id))
     return;
   // A cursor has the slot, and must not reveal the steps of a restricted workflow.
   const auto slot = fmt::format("{}/{:x}/{:02}", step.workflow_id, stable_hash(step.step_id),

@@ -18,7 +18,7 @@ std::string unblocked_prefix(std::string_view signal, std::int64_t seq_id);
 
 /// An old event can satisfy any number of later runs, so at most 100 are kept for each step.
 void record_unblocked(const std::string& signal, std::int64_t seq_id, const watch_signal& listener,
-                      const surroundings& ctx, outcome& out);
+                      outcome& out);
 
 /// Returns whether all rows of the event are erased within the budget.
 result<bool> erase_unblocked(const std::string& signal, std::int64_t seq_id, slice_budget& budget,

@@ -141,7 +141,7 @@ bool step_processor::prepare() {
   }
   if (!gates().get<signal_gate>().take_dependencies())
     return false;
-  report_initial_uses(mem_, ctx_, out_);
+  report_initial_uses(mem_, out_);
   move(step_status::initialized);
   return true;
 }

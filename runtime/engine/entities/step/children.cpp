@@ -318,7 +318,7 @@ void step_processor::order_child(bool replacement) {
     if (!discarded.empty())
       note(model::log_level::info, std::move(discarded));
     mem_.state.child = std::move(*child);
-    report_called_workflow(mem_, ctx_, out_);
+    report_called_workflow(mem_, out_);
     return;
   }
   detail(child.error(), "Failed to execute subworkflow step runtime with an error");

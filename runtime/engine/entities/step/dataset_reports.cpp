@@ -22,7 +22,6 @@
 #include "runtime/engine/entities/step/later_loads.hpp"
 #include "runtime/engine/entities/step/processor.hpp"
 #include "runtime/engine/entities/step/stated_partitions.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rules/params/supplied_params.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/environments/names.hpp"
@@ -46,7 +45,6 @@ constexpr std::size_t selector_elements_max = 1000;
 constexpr std::size_t awaited_writes_max = 16;
 /// The record of a key lists 100 outputs of a run, and must keep capacity for its events.
 constexpr std::size_t stated_tables_max = 64;
-constexpr std::size_t protocol_5_datasets_max = 200;
 
 /// `_shop_orders_eu_` for `shop.Orders_eu`, so that a search finds only whole words.
 std::string delimited_words(const std::string& name) {
@@ -262,7 +260,7 @@ public:
         add(dataset.table, partition, trusts_unchanged() ? unchanged_write_request : "");
       for (const auto& partition : partitions.changed)
         add(dataset.table, partition, {});
-      if (all_speak(protocol_7, ctx_) && stated_names.size() < stated_tables_max)
+      if (stated_names.size() < stated_tables_max)
         stated_names.push_back(dataset.table);
     }
     const auto awaited = std::min(events.size(), awaited_writes_max);
@@ -297,22 +295,10 @@ public:
     send(out_, workflow_entity(run.workflow_id), std::move(links));
   }
 
-  void send_protocol_5_links() {
-    for (auto* list : {&report_.reads, &report_.writes}) {
-      list->resize(std::min(list->size(), protocol_5_datasets_max));
-      for (auto& dataset : *list)
-        dataset = {.name_space = dataset.name_space, .name = dataset.name};
-    }
-    if (!has_failed_ && is_production_)
-      send_links();
-  }
-
 private:
   // The step of an earlier run may have committed a change and failed before it was announced. A
   // restart then finds the rows unchanged, although their readers have not got them.
-  bool trusts_unchanged() const {
-    return all_speak(protocol_7, ctx_) && top_level_run(mem_).run_id == 1 && mem_.id.run_id == 1;
-  }
+  bool trusts_unchanged() const { return top_level_run(mem_).run_id == 1 && mem_.id.run_id == 1; }
 
   // Checks that the table's events would be valid, and that the workflow's owner may send them.
   status admit(model::reported_dataset& dataset) {
@@ -401,9 +387,8 @@ private:
   std::set<std::string> admitted_;                  ///< the tables of `stated_` that are checked
   bool is_production_ = model::environment_of(mem_.run->defining_workflow()).empty();
   // For a dbt step: whether the report has all the step's tables, or only a part (`report_extent`).
-  std::optional<std::uint64_t> extent_ = all_speak(protocol_6, ctx_) && !mem_.run->loop
-                                           ? dbt_extent(mem_.definition(), mem_.state.artifacts)
-                                           : std::nullopt;
+  std::optional<std::uint64_t> extent_
+    = !mem_.run->loop ? dbt_extent(mem_.definition(), mem_.state.artifacts) : std::nullopt;
   bool keeps_other_checks_ = has_failed_;
   std::size_t result_bytes_ = 0;
 };
@@ -417,8 +402,6 @@ void step_processor::report_datasets(bool has_failed) {
     return;
   const auto has_checks = !report->checks.empty();
   dataset_reporter reporter{mem_, std::move(*report), has_failed, ctx_, out_};
-  if (!all_speak(protocol_6, ctx_))
-    return reporter.send_protocol_5_links();
   // A step that replaces the rows of one day has written that day's partition.
   if (const auto entries = mem_.params ? replaced_values_of(*mem_.params) : model::param_map{};
       !entries.empty())

@@ -5,7 +5,6 @@
 #include "runtime/engine/entities/step/questions.hpp"
 #include "runtime/engine/entities/step/retry.hpp"
 #include "runtime/engine/messages/action_note.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rules/graph/approvals/asked_again.hpp"
 #include "runtime/engine/rules/graph/step_outcomes.hpp"
 #include "runtime/engine/rules/job/identity_token.hpp"
@@ -253,8 +252,7 @@ void step_processor::tell_instance() {
   news.cause = job_error_line(mem_.state);
   news.failure_log = mem_.state.failure_log;
   news.details = outcome_details_of(mem_.state, mem_.run->workflow->rules != nullptr);
-  if (all_speak(protocol_7, ctx_))
-    news.waits = waits_of_step(mem_.state, news.end_time);
+  news.waits = waits_of_step(mem_.state, news.end_time);
   news.params = mem_.params;
   news.step_uuid = mem_.state.step_uuid;
   send(run_of(mem_.id), std::move(news));

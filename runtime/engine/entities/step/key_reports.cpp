@@ -2,7 +2,6 @@
 
 #include "runtime/engine/bookkeeping/keys/inputs.hpp"
 #include "runtime/engine/machine/processor.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rules/graph/carried_leaves.hpp"
 #include "runtime/engine/rules/graph/restart_path.hpp"
 #include "runtime/engine/state/run.hpp"
@@ -95,8 +94,6 @@ void report_inputs(const step_memory& mem, const surroundings& ctx, outcome& out
   if (!mem.state.dependencies || mem.run->properties().trial)
     return;
   auto inputs = awaited_inputs(mem.state, ctx.now);
-  if (!all_speak(protocol_6, ctx))
-    std::erase_if(inputs, [](const run_input& input) { return input.params.empty(); });
   // Only an input that has `reads` replaces the step's earlier read.
   if (!may_keep_dependent_work(mem, *ctx.rows))
     for (auto& input : inputs)

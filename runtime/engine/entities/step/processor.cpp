@@ -5,7 +5,6 @@
 #include "runtime/engine/entities/step/executors/checkpoint.hpp"
 #include "runtime/engine/entities/step/scope.hpp"
 #include "runtime/engine/machine/processor.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/rules/graph/restart_path.hpp"
@@ -70,8 +69,7 @@ bool must_check_result(const step_memory& reader, std::string_view step_id) {
 
 std::optional<stall> stall_to_record(const step_state& attempt, const surroundings& ctx) {
   const auto& rules = ctx.options->kubernetes_pod_rules;
-  const auto found = stall_of(attempt, *attempt.wait, ctx.now, rules ? rules->start_timeout_ms : 0);
-  return found && all_speak(protocol_6, ctx) ? found : std::nullopt;
+  return stall_of(attempt, *attempt.wait, ctx.now, rules ? rules->start_timeout_ms : 0);
 }
 
 /// Asserts that the stored wait is the one that would be inferred from a row of an older release.
@@ -213,14 +211,8 @@ status step_processor::finish() {
   if (ctx_.sinks)
     record_status_event();
   mem_.state.stalled = stall_to_record(mem_.state, ctx_);
-  // Waits are stored only when all nodes can read them.
-  const auto has_protocol = all_speak(protocol_7, ctx_);
-  if (!has_protocol || (over() && mem_.state.waits_for(wait_kind::none)))
+  if (over() && mem_.state.waits_for(wait_kind::none))
     mem_.state.wait.reset();
-  if (!has_protocol) {
-    mem_.state.waited.clear();
-    mem_.state.earlier_waits.clear();
-  }
   const auto& state = mem_.state;
   if (stalled_before_ && state.stalled != stalled_before_)
     erase_row(stall_key(stall_row_of(mem_, *stalled_before_)));

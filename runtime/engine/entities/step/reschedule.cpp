@@ -1,5 +1,4 @@
 #include "runtime/engine/entities/step/processor.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rules/job/reported_outcome.hpp"
 
 #include <algorithm>
@@ -66,8 +65,7 @@ void step_attempt::reschedule(const reported_outcome& request, std::int64_t run_
 /// pod, which keeps its capacity.
 void step_attempt::set_parked(bool is_parked) {
   const auto& state = memory().state;
-  if (state.is_parked == is_parked || state.driver || state.executor_pod
-      || (is_parked && !all_speak(protocol_6, context())))
+  if (state.is_parked == is_parked || state.driver || state.executor_pod)
     return;
   row().is_parked = is_parked;
   const auto& definition = memory().definition();

@@ -177,7 +177,7 @@ bool step_processor::announce_outputs() {
   mem_.state.outputs.emplace();
   mem_.state.outputs->outputs = std::move(*outputs);
   report_outputs(mem_, *mem_.state.outputs->outputs, out_);
-  report_announced_names(mem_, ctx_, out_);
+  report_announced_names(mem_, out_);
   changed_ = true;
   return true;
 }

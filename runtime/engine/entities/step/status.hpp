@@ -17,7 +17,7 @@ void stamp(model::step_runtime_state& state, model::step_status to, time_ms now)
 /// The attempt's own timeout, which may be tried again; no order from above.
 bool is_own_timeout(const terminate_run& how);
 
-/// Older versions recognize the timeout of a step by this text, so it must not change.
+/// Rows of older releases mark the timeout of a step only by this text, so it must not change.
 inline constexpr std::string_view step_timeout_reason = "The step reached its timeout.";
 
 } // namespace tutti::engine

@@ -2,7 +2,6 @@
 
 #include "runtime/engine/entities/step/cache.hpp"
 #include "runtime/engine/entities/step/processor.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rules/job/reported_failure.hpp"
 #include "runtime/engine/state/timing.hpp"
 
@@ -78,9 +77,7 @@ void step_attempt::warn(std::string_view reason, std::string_view message) {
                             .reason = std::string{reason},
                             .message = reported_line(message, warning_message_bytes_max)};
   const auto is_full = memory().state.warnings.listed.size() == listed_warnings_max;
-  // Before protocol 6 the row cannot store warnings, so they go only to the timeline.
-  const auto is_new = !all_speak(protocol_6, context()) || row().warnings.add_once(warning);
-  if (is_new && !is_full)
+  if (row().warnings.add_once(warning) && !is_full)
     note(model::log_level::warn, warning.message);
 }
 

@@ -2,7 +2,6 @@
 
 #include "runtime/engine/entities/step/priority.hpp"
 #include "runtime/engine/machine/processor.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/rules/graph/approvals/asked_again.hpp"
@@ -307,7 +306,7 @@ result<child_state> order_subworkflow(const step_memory& mem, const surroundings
     auto start = fresh_start(*to, std::move(order), std::move(initiator), std::move(params),
                              around.now);
     start.trial_user = trial_user;
-    start.child->may_await_turn = may_await_turn && all_speak(protocol_6, around);
+    start.child->may_await_turn = may_await_turn;
     send(out, workflow_entity(to->workflow_id), std::move(start));
     return child;
   };

@@ -4,7 +4,6 @@
 #include "runtime/engine/definition/uses.hpp"
 #include "runtime/engine/entities/step/key_reports.hpp"
 #include "runtime/engine/machine/processor.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 
 // Reports to the *index of uses*, which lists the signals, workflows and templates that each
 // workflow refers to. A push indexes the names in the definition. Names that an expression or a job
@@ -14,14 +13,13 @@ namespace tutti::engine {
 namespace {
 
 /// The calls of a dynamic workflow count for its step, because no definition lists them.
-void send_computed_uses(std::vector<use> computed, const step_memory& mem, const surroundings& ctx,
-                        outcome& out) {
+void send_computed_uses(std::vector<use> computed, const step_memory& mem, outcome& out) {
   // No object has such a name, so the step is about to fail.
   constexpr std::size_t name_size_max = 1024;
   std::erase_if(computed, [](const use& used) {
     return used.name.empty() || used.name.size() > name_size_max;
   });
-  if (computed.empty() || mem.run->properties().trial || !all_speak(protocol_6, ctx))
+  if (computed.empty() || mem.run->properties().trial)
     return;
   const auto run = reporting_run(mem);
   for (auto& used : computed) {
@@ -54,7 +52,7 @@ std::vector<use> computed_signal_uses(const std::vector<Evaluated>& evaluated,
 
 } // namespace
 
-void report_initial_uses(const step_memory& mem, const surroundings& ctx, outcome& out) {
+void report_initial_uses(const step_memory& mem, outcome& out) {
   const auto& step = mem.definition();
   std::vector<use> computed;
   if (const auto& awaited = mem.state.dependencies; awaited && awaited->dependencies)
@@ -64,24 +62,24 @@ void report_initial_uses(const step_memory& mem, const surroundings& ctx, outcom
     for (auto& used : uses_of_step(step, mem.run->workflow->workflow))
       if (used.kind == use_kind::job_template)
         computed.push_back(std::move(used));
-  send_computed_uses(std::move(computed), mem, ctx, out);
+  send_computed_uses(std::move(computed), mem, out);
 }
 
-void report_announced_names(const step_memory& mem, const surroundings& ctx, outcome& out) {
+void report_announced_names(const step_memory& mem, outcome& out) {
   send_computed_uses(computed_signal_uses(*mem.state.outputs->outputs,
                                           mem.definition().signal_outputs, use_role::announces,
                                           mem.run->is_call()),
-                     mem, ctx, out);
+                     mem, out);
 }
 
-void report_called_workflow(const step_memory& mem, const surroundings& ctx, outcome& out) {
+void report_called_workflow(const step_memory& mem, outcome& out) {
   if (!mem.run->is_call() && !workflow_called_by(mem.definition()).workflow_id.empty())
     return;
   auto computed = uses_of_step(mem.definition(), mem.run->workflow->workflow);
   std::erase_if(computed, [](const use& used) { return used.kind != use_kind::workflow; });
   for (auto& used : computed)
     used.name = mem.state.child->workflow_id;
-  send_computed_uses(std::move(computed), mem, ctx, out);
+  send_computed_uses(std::move(computed), mem, out);
 }
 
 } // namespace tutti::engine

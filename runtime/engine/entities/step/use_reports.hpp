@@ -8,12 +8,12 @@
 namespace tutti::engine {
 
 /// After the dependencies are evaluated: their signals, and the template of a dynamic call.
-void report_initial_uses(const step_memory& mem, const surroundings& ctx, outcome& out);
+void report_initial_uses(const step_memory& mem, outcome& out);
 
 /// @pre the attempt has its outputs
-void report_announced_names(const step_memory& mem, const surroundings& ctx, outcome& out);
+void report_announced_names(const step_memory& mem, outcome& out);
 
 /// @pre the attempt has its child
-void report_called_workflow(const step_memory& mem, const surroundings& ctx, outcome& out);
+void report_called_workflow(const step_memory& mem, outcome& out);
 
 } // namespace tutti::engine

@@ -3,7 +3,6 @@
 #include "runtime/engine/entities/deployment/receiver.hpp"
 #include "runtime/engine/entities/template/entity.hpp"
 #include "runtime/engine/messages/precondition.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/rows/template_history.hpp"
@@ -79,8 +78,6 @@ public:
 
 private:
   status add_revision(model::job_template& next, const model::job_template* present) {
-    if (!all_speak(protocol_6, ctx_))
-      return unit{};
     const auto history = TUTTI_TRY(history_of(next));
     next.revision = history.empty() ? 1 : history.front().revision + 1;
     // A version from before revisions existed has no history row yet, so it gets one before it is
@@ -96,8 +93,6 @@ private:
 
   /// A deleted version can be restored, except in an environment, which must leave no rows.
   status close_history(const model::job_template& last) {
-    if (!all_speak(protocol_6, ctx_))
-      return unit{};
     const auto is_kept = model::environment_of(mem_.id.workflow_id).empty();
     const auto is_recorded = last.revision != 0;
     // Two cases are left: a version without history rows gets one, or an environment loses its

@@ -29,7 +29,7 @@ status trigger_processor::on(const set_signal_triggers& x) {
     if (wanted.contains(uuid)) {
       // A trigger from before protocol 7 has gone to its signals directly.
       for (const auto& signal : trigger.signals)
-        if (const auto workflow = announcing_workflow(signal.name, ctx_))
+        if (const auto workflow = announcing_workflow(signal.name))
           send(*workflow, follow_run_ends{.signal = signal.name});
       ++i;
       continue;
@@ -206,8 +206,7 @@ void trigger_processor::add(const std::string& uuid, const model::signal_trigger
       next.signals.push_back({name});
       send(route_to_signal(name,
                            watch_signal{listener(uuid), conditions_of(definition, name),
-                                        definition.key_params.has_value()},
-                           ctx_));
+                                        definition.key_params.has_value()}));
     }
   write(next);
   mem_.triggers.emplace(uuid, std::move(next));
@@ -215,9 +214,8 @@ void trigger_processor::add(const std::string& uuid, const model::signal_trigger
 
 void trigger_processor::remove(const trigger_state& x) {
   for (auto& signal : x.signals)
-    send(route_to_signal(signal.name,
-                         unwatch_signal{listener(x.uuid), conditions_of(x.definition, signal.name)},
-                         ctx_));
+    send(route_to_signal(
+      signal.name, unwatch_signal{listener(x.uuid), conditions_of(x.definition, signal.name)}));
   erase_row(rows::trigger(workflow_id(), x.uuid));
   if (x.signals.size() > 1 || has_keys(x.definition))
     send(mem_.id, tidy_trigger{x.uuid});

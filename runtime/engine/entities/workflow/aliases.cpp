@@ -1,7 +1,6 @@
 #include "runtime/engine/entities/workflow/aliases.hpp"
 
 #include "runtime/engine/machine/processor.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/state/run_context.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/projects/project.hpp"
@@ -76,12 +75,11 @@ std::vector<std::string> new_aliases(const std::vector<std::string>& known,
   return ids;
 }
 
-std::optional<envelope> forwarded_call(const workflow_state& receiver, const start_run& request,
-                                       const surroundings& ctx) {
+std::optional<envelope> forwarded_call(const workflow_state& receiver, const start_run& request) {
   invariant(request.child.has_value(), "the API resolves the ID of a client before its checks");
   const auto environment = environment_of_caller(request);
   const auto to = next_callee(receiver, request.child->forwarded_by, environment);
-  if (to.empty() || !all_speak(protocol_6, ctx))
+  if (to.empty())
     return std::nullopt;
   auto call = request;
   call.child->forwarded_by.push_back(receiver.workflow_id);

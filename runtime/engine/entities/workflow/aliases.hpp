@@ -12,7 +12,6 @@ std::vector<std::string> new_aliases(const std::vector<std::string>& known,
 
 /// Passes on the start of a subworkflow if the receiver is not what the ID means to the caller. A
 /// step cannot know that about a computed ID. Nothing if the receiver decides on the start itself.
-std::optional<envelope> forwarded_call(const workflow_state& receiver, const start_run& request,
-                                       const surroundings& ctx);
+std::optional<envelope> forwarded_call(const workflow_state& receiver, const start_run& request);
 
 } // namespace tutti::engine

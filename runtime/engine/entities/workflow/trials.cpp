@@ -3,7 +3,6 @@
 #include "runtime/engine/definition/environment.hpp"
 #include "runtime/engine/definition/environment_settings.hpp"
 #include "runtime/engine/definition/trial.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/model/trial_ids.hpp"
 
 // A trial runs a definition without touching its workflow's history, queue or triggers. It is a
@@ -23,8 +22,7 @@ status workflow_trials::forward(const start_run& request, std::int64_t version) 
   trial.request.properties = state_.snapshot.properties;
   if (!request.environment.empty() && ctx_.options->find_project) {
     const auto found = TUTTI_TRY(ctx_.options->find_project(request.environment));
-    auto environment = found ? *found : model::project{};
-    environment.is_before_protocol_6 = !all_speak(protocol_6, ctx_);
+    const auto environment = found ? *found : model::project{};
     if (auto ok = check_environment_values(environment); !ok)
       return refuse(ok.error());
     if (auto ok = adapt_to_environment(environment, trial.request, {}); !ok)

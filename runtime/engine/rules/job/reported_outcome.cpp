@@ -27,6 +27,7 @@ namespace tutti::engine {
 namespace {
 
 constexpr std::size_t outcome_reason_max_bytes = 500;
+/// Nodes of release 0.6.0 and before add this field to each outcome. It means nothing.
 constexpr std::string_view outcome_guard_key = "requires_upgraded_servers";
 
 /// Parses the outputs, but only if their text contains `name`. Nothing unless they are an object.
@@ -190,18 +191,6 @@ result<std::optional<reported_outcome>> read_reported_outcome(std::string_view o
     TUTTI_TRY(read_outcome_field(field.key(), field.value(), now, out));
   TUTTI_TRY(out.kind == outcome_kind::rescheduled ? check_reschedule(*fields, out) : unit{});
   return std::optional{std::move(out)};
-}
-
-std::string guard_outcome(std::string outputs_json) {
-  auto parsed = parse_outputs_naming(outputs_json, outcome_key);
-  if (!parsed)
-    return outputs_json;
-  auto* fields = parsed->get_object().if_contains(outcome_key);
-  if (fields == nullptr || !fields->is_object())
-    return outputs_json;
-  // No output can hold a list of objects, so an old leader fails the step when it reads this.
-  fields->get_object()[outcome_guard_key].emplace_array().emplace_back(boost::json::object_kind);
-  return model::to_text(*parsed);
 }
 
 std::string without_output(std::string outputs_json, std::string_view name) {

@@ -39,10 +39,6 @@ struct reported_outcome {
 result<std::optional<reported_outcome>> read_reported_outcome(std::string_view outputs_json,
                                                               bool has_failed, time_ms now);
 
-/// Release 0.3.0 would store the outcome as an output, and let the step succeed. This adds a field
-/// that makes such a leader fail the step, and that newer ones ignore.
-std::string guard_outcome(std::string outputs_json);
-
 /// Returns anything but a JSON object unchanged.
 std::string without_output(std::string outputs_json, std::string_view name);
 

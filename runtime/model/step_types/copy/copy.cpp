@@ -4,7 +4,6 @@
 #include "runtime/model/json.hpp"
 #include "runtime/model/step_types/data_host.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
-#include "runtime/model/step_types/setting_protocol.hpp"
 
 #include <boost/json/value.hpp>
 
@@ -16,7 +15,6 @@
 // settings and builds the command that starts the host.
 //
 // Most of it is the table of settings, from which validation and the schema follow.
-// A setting's `min_protocol` keeps it from being used while an older node could run the step.
 // `validate` rejects wrong combinations at the push, such as a merge without a key, instead of when
 // the step runs.
 namespace tutti::model::step_types::copy {
@@ -80,11 +78,6 @@ bool is_delta_table(const param_map& location) {
 bool uses_delta_table(const value_map& settings) {
   return is_delta_table(entries_of(settings.find("from")))
          || is_delta_table(entries_of(settings.find("to")));
-}
-
-/// The protocol version that all nodes must have for these values. 1 means any version.
-std::uint64_t protocol_of_formats(const value_map& settings) {
-  return uses_delta_table(settings) ? settings_protocol_6 : 1;
 }
 
 status check_expect_settings(const param_map& settings) {
@@ -185,7 +178,7 @@ result<process_command> make_command(const command_inputs& in) {
     drivers.emplace_back("delta");
   if (in.settings.contains("check"))
     drivers.emplace_back("duckdb");
-  auto command = TUTTI_TRY(data_host_command(in, "tutti._data.copy.step:main", drivers));
+  auto command = TUTTI_TRY(data_host_command("tutti._data.copy.step:main", drivers));
   if (auto names = columns_from_params(in.definition); !names.empty())
     command.env.set("TUTTI_COPY_CONSTANTS", to_text(boost::json::value(std::move(names))));
   return command;
@@ -212,8 +205,7 @@ std::vector<param_spec> location_entries() {
     {.name = "decimal", .help = "The decimal separator", .choices = {".", ","}},
     {.name = "exact",
      .type = param_type::boolean,
-     .help = "Whether CSV cells are kept exactly, with their spaces, empty strings and NULLs",
-     .min_protocol = settings_protocol_5},
+     .help = "Whether CSV cells are kept exactly, with their spaces, empty strings and NULLs"},
   };
 }
 
@@ -223,16 +215,11 @@ std::vector<param_spec> source_entries() {
                  {query_setting(false), bind_params_setting(), references_setting()});
   entries.insert(
     entries.end(),
-    {{.name = "quote",
-      .help = "The quote character of a CSV file, or `none`",
-      .min_protocol = settings_protocol_5},
-     {.name = "escape",
-      .help = "The character that escapes a quote in a CSV file, such as `\\`",
-      .min_protocol = settings_protocol_5},
+    {{.name = "quote", .help = "The quote character of a CSV file, or `none`"},
+     {.name = "escape", .help = "The character that escapes a quote in a CSV file, such as `\\`"},
      {.name = "pad_rows",
       .type = param_type::boolean,
-      .help = "Whether the missing fields of a short CSV row are NULL",
-      .min_protocol = settings_protocol_5},
+      .help = "Whether the missing fields of a short CSV row are NULL"},
      {.name = "date_format", .help = "The format of dates, such as `DD/MM/YYYY`, or `serial`"},
      {.name = "timezone", .help = "The time zone of timestamps that have no UTC offset"},
      {.name = "header_row",
@@ -246,8 +233,7 @@ std::vector<param_spec> source_entries() {
       .type = param_type::string_array,
       .help = "Cell values that mean NULL, besides the empty cell"},
      {.name = "records",
-      .help = "The path to the array of rows inside a JSON document, such as `data.items`",
-      .min_protocol = settings_protocol_6},
+      .help = "The path to the array of rows inside a JSON document, such as `data.items`"},
      {.name = "normalize",
       .type = param_type::boolean,
       .help = "With `false`, text cells keep surrounding spaces and their Unicode form"}});
@@ -263,8 +249,7 @@ std::vector<param_spec> target_entries() {
   entries.push_back({.name = "partition_by",
                      .type = param_type::string_array,
                      .help = "Writes Parquet files into a subdirectory of `path` for each value of "
-                             "these columns, or partitions a new Iceberg or Delta table",
-                     .min_protocol = settings_protocol_5});
+                             "these columns, or partitions a new Iceberg or Delta table"});
   return entries;
 }
 
@@ -274,18 +259,11 @@ std::vector<param_spec> cursor_entries() {
     {.name = "start", .help = "The lowest value that the first load copies"},
     {.name = "name", .help = "Distinguishes the cursors of one target. Default: by the source"},
     {.name = "lookback",
-     .help = "For `merge`: how far below the cursor rows are copied again, such as `7d` or `1000`",
-     .min_protocol = settings_protocol_6},
+     .help = "For `merge`: how far below the cursor rows are copied again, such as `7d` or `1000`"},
     {.name = "reset",
      .type = param_type::boolean,
      .help = "Whether the load ignores the stored value and starts again"},
   };
-}
-
-param_spec where_params_setting() {
-  auto setting = bind_params_setting();
-  setting.min_protocol = settings_protocol_5;
-  return setting;
 }
 
 std::vector<param_spec> check_entries() {
@@ -300,19 +278,16 @@ std::vector<param_spec> check_entries() {
              "of rows. With `check`, it applies to that query, and can also be `no_rows` or `true`",
      .in_form = false,
      .entries = {bound("min", "The smallest number that passes"),
-                 bound("max", "The largest number that passes")},
-     .min_protocol = settings_protocol_7},
+                 bound("max", "The largest number that passes")}},
     {.name = "check",
      .help = "For `expect`: a query in DuckDB's SQL, in which the table `new_rows` has the rows of "
              "the load. `:name` binds a param",
      .verbatim = true,
-     .in_form = false,
-     .min_protocol = settings_protocol_7},
+     .in_form = false},
     {.name = "severity",
      .help = "Whether a failed check fails the step (`error`, the default) or only warns",
      .choices = {"error", "warn"},
-     .in_form = false,
-     .min_protocol = settings_protocol_7},
+     .in_form = false},
   };
 }
 
@@ -321,17 +296,14 @@ std::vector<param_spec> column_entries() {
     {.name = "evolve",
      .type = param_type::boolean,
      .help = "Whether a table gets new columns and wider types when the rows need them. "
-             "Default: `true`",
-     .min_protocol = settings_protocol_6},
+             "Default: `true`"},
     {.name = "new_columns",
      .help = "What happens to a source column that the target lacks. Default: `add` for a "
              "table that can `evolve`, and otherwise `fail`",
-     .choices = {"fail", "add", "ignore"},
-     .min_protocol = settings_protocol_5},
+     .choices = {"fail", "add", "ignore"}},
     {.name = "column_names",
      .help = "How source columns are named in the target. Default: `keep`",
-     .choices = {"keep", "lower", "snake_case"},
-     .min_protocol = settings_protocol_5},
+     .choices = {"keep", "lower", "snake_case"}},
     {.name = "columns",
      .type = param_type::string_map,
      .help = "The type of a source column, or `skip`"},
@@ -342,13 +314,11 @@ std::vector<param_spec> column_entries() {
      .type = param_type::string_map,
      .help
      = "Further columns, each with a constant, `file_name()`, `file_name(PATTERN)` or `now()`",
-     .is_data = true,
-     .min_protocol = settings_protocol_6},
+     .is_data = true},
     {.name = "null_values",
      .type = param_type::map,
      .help = "For each named column, a list of the values that mean NULL. Overrides "
-             "`from.null_values`",
-     .min_protocol = settings_protocol_6},
+             "`from.null_values`"},
   };
 }
 
@@ -359,17 +329,14 @@ std::vector<param_spec> partition_entries() {
      .help = "The column of each [partition](partitions.md#the-partitions-of-a-write) parameter, "
              "such as `{day: sold_on}`. The step announces the values that it writes or deletes. "
              "`{}` for a table without partitions",
-     .in_form = false,
-     .min_protocol = settings_protocol_7},
+     .in_form = false},
     {.name = "partition_timezone",
      .help = "The time zone in which a timestamp with a UTC offset belongs to a partition",
-     .in_form = false,
-     .min_protocol = settings_protocol_7},
+     .in_form = false},
     {.name = "only_changed",
      .type = param_type::boolean,
      .help = "Whether to announce only the partitions whose rows differ after the load",
-     .in_form = false,
-     .min_protocol = settings_protocol_7},
+     .in_form = false},
   };
 }
 
@@ -393,30 +360,25 @@ std::vector<param_spec> entries() {
      .help = "For `merge`: the target columns that identify a row"},
     {.name = "where",
      .help = "For `replace`: a SQL condition for the rows to replace, such as `day = :day`",
-     .verbatim = true,
-     .min_protocol = settings_protocol_5},
-    where_params_setting(),
+     .verbatim = true},
+    bind_params_setting(),
     {.name = "cursor",
      .type = param_type::map,
      .help = "Copies only the rows that are new since the last load",
      .in_form = false,
-     .entries = cursor_entries(),
-     .min_protocol = settings_protocol_5},
+     .entries = cursor_entries()},
     {.name = "newest",
-     .help = "For `merge`: the column whose greatest value wins among rows with the same key",
-     .min_protocol = settings_protocol_6},
+     .help = "For `merge`: the column whose greatest value wins among rows with the same key"},
     {.name = "delete_missing",
      .type = param_type::boolean,
      .help = "For `merge` into a table: whether [rows that the source no longer "
              "has](copy.md#deleted-rows) are deleted. By default, they stay",
-     .in_form = false,
-     .min_protocol = settings_protocol_7},
+     .in_form = false},
     {.name = "bulk",
      .type = param_type::boolean,
      .help = "Whether a warehouse is [loaded in bulk](../reference/databases.md#warehouse-loads). "
              "Default: `true`",
-     .in_form = false,
-     .min_protocol = settings_protocol_6},
+     .in_form = false},
     {.name = "allow_empty",
      .type = param_type::boolean,
      .help = "Whether a source without rows is accepted, and whether `delete_missing` may delete "
@@ -424,8 +386,7 @@ std::vector<param_spec> entries() {
      .default_value = value{false}},
     {.name = "text_rows",
      .type = param_type::integer,
-     .help = "Adds the output `text`: a table of up to this many rows, for a message. 1 to 1,000",
-     .min_protocol = settings_protocol_5},
+     .help = "Adds the output `text`: a table of up to this many rows, for a message. 1 to 1,000"},
     {.name = "preview",
      .type = param_type::boolean,
      .help = "Shows the first rows of the source and the plan of their load, and changes nothing",
@@ -477,8 +438,7 @@ descriptor describe() {
           .validate = validate,
           .make_command = make_command,
           .graceful_stop_ms = 30'000,
-          .pod = pod_support::executor,
-          .protocol_of_values = protocol_of_formats};
+          .pod = pod_support::executor};
 }
 
 } // namespace tutti::model::step_types::copy

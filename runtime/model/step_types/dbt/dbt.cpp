@@ -1,7 +1,6 @@
 #include "runtime/model/step_types/data_host.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/step_types/literal_settings.hpp"
-#include "runtime/model/step_types/setting_protocol.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -38,17 +37,9 @@ status validate(const step& definition) {
   return settings ? check_combination(*settings, definition.sub_type.has_value()) : status{unit{}};
 }
 
-/// The protocol version that all nodes need for these values of older settings. 1 means any.
-std::uint64_t protocol_of_values(const value_map& settings) {
-  const auto* command = settings.find("command");
-  const auto is_new = (command != nullptr && *command == value{std::string{"source freshness"}})
-                      || (settings.contains("connection") && settings.contains("target"));
-  return is_new ? settings_protocol_5 : 1;
-}
-
 result<process_command> make_command(const command_inputs& inputs) {
   TUTTI_TRY(check_combination(inputs.settings, false));
-  return data_host_command(inputs, "tutti._data.dbt.step:main", {});
+  return data_host_command("tutti._data.dbt.step:main", {});
 }
 
 std::vector<param_spec> partition_entries() {
@@ -58,15 +49,13 @@ std::vector<param_spec> partition_entries() {
                    "[partitions](partitions.md#the-partitions-of-a-write) that it changes, "
                    "such as `{orders: {day: $day}}`",
            .is_data = true,
-           .in_form = false,
-           .min_protocol = settings_protocol_7},
+           .in_form = false},
           {.name = "partitions_query",
            .type = param_type::string_map,
            .help
            = "By model, a query that runs after the command, and returns a row for each changed "
              "partition",
-           .in_form = false,
-           .min_protocol = settings_protocol_7}};
+           .in_form = false}};
 }
 
 std::vector<param_spec> entries() {
@@ -83,27 +72,20 @@ std::vector<param_spec> entries() {
     {.name = "allow_empty",
      .type = param_type::boolean,
      .help = "Whether a selector may match nothing",
-     .in_form = false,
-     .min_protocol = settings_protocol_5},
-    {.name = "macro",
-     .help = "The macro that `run-operation` calls",
-     .in_form = false,
-     .min_protocol = settings_protocol_5},
+     .in_form = false},
+    {.name = "macro", .help = "The macro that `run-operation` calls", .in_form = false},
     {.name = "args",
      .type = param_type::map,
      .help = "The arguments of the macro",
-     .in_form = false,
-     .min_protocol = settings_protocol_5},
+     .in_form = false},
     {.name = "flags",
      .type = param_type::string_array,
      .help = "More command-line arguments, such as `[--selector, nightly]`",
-     .in_form = false,
-     .min_protocol = settings_protocol_5},
+     .in_form = false},
     {.name = "resume",
      .type = param_type::boolean,
      .help = "Whether a retry or restart continues with `dbt retry`. Default: true",
-     .in_form = false,
-     .min_protocol = settings_protocol_5},
+     .in_form = false},
     {.name = "vars", .type = param_type::map, .help = "Project variables", .takes_dates = true},
     {.name = "full_refresh",
      .type = param_type::boolean,
@@ -147,8 +129,7 @@ descriptor describe() {
           .validate = validate,
           .make_command = make_command,
           .graceful_stop_ms = 30'000,
-          .pod = pod_support::executor,
-          .protocol_of_values = protocol_of_values};
+          .pod = pod_support::executor};
 }
 
 } // namespace tutti::model::step_types::dbt

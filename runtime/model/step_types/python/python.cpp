@@ -3,7 +3,6 @@
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/step_types/python/driver.hpp"
 #include "runtime/model/step_types/python/packages.hpp"
-#include "runtime/model/step_types/setting_protocol.hpp"
 #include "runtime/model/step_types/settings.hpp"
 
 #include <algorithm>
@@ -146,7 +145,7 @@ status validate(const step& definition) {
 result<process_command> make_command(const command_inputs& inputs) {
   TUTTI_TRY(check_function(text_setting(inputs.settings, "function")));
   if (text_setting(inputs.settings, "function") == connection_test_function)
-    return data_host_command(inputs, connection_test_function, {drivers_of_connections});
+    return data_host_command(connection_test_function, {drivers_of_connections});
   auto preload = list_setting(inputs.settings, "preload");
   if (preload.size() > preload_max)
     return bad_request("python.preload has more than " + std::to_string(preload_max) + " modules");
@@ -188,29 +187,23 @@ std::vector<param_spec> entries() {
      .default_value = value{true}},
     {.name = "reuse",
      .type = param_type::boolean,
-     .help = "Whether the step may run in the interpreter of an earlier step of its run",
-     .min_protocol = settings_protocol_5},
+     .help = "Whether the step may run in the interpreter of an earlier step of its run"},
     {.name = "dynamic",
      .type = param_type::boolean,
      .help = "Whether the function may submit [calls](dynamic-calls.md)",
-     .in_form = false,
-     .min_protocol = settings_protocol_5},
+     .in_form = false},
     {.name = "uses",
      .type = param_type::string_array,
      .help = "The secrets, connections and restricted step types that its calls may use",
-     .in_form = false,
-     .min_protocol = settings_protocol_5},
+     .in_form = false},
     {.name = "packages",
      .type = param_type::string_array,
      .help = "[Packages](../guide/resources.md#packages-for-one-step) to install for this step, "
-             "each as `NAME==VERSION`",
-     .min_protocol = settings_protocol_5},
+             "each as `NAME==VERSION`"},
     {.name = "copy_bundle",
      .type = param_type::boolean,
-     .help = "Whether the step starts in a copy of its bundle. The default depends on the "
-             "[edition](editions.md)",
-     .in_form = false,
-     .min_protocol = settings_protocol_6},
+     .help = "Whether the step starts in a copy of its bundle. Default: true",
+     .in_form = false},
     {.name = "runner", .help = "Set by the Python SDK", .in_form = false}};
 }
 

@@ -54,7 +54,7 @@ status validate(const step& definition) {
 
 result<process_command> make_command(const command_inputs& inputs) {
   TUTTI_TRY(check_combination(inputs.settings, false));
-  return data_host_command(inputs, "tutti._data.spark.step:main", {});
+  return data_host_command("tutti._data.spark.step:main", {});
 }
 
 std::vector<param_spec> entries() {

@@ -1,7 +1,6 @@
 #include "runtime/model/step_types/data_host.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/step_types/literal_settings.hpp"
-#include "runtime/model/step_types/setting_protocol.hpp"
 
 // The descriptor of the Sql step, which runs statements through a connection, and can return their
 // rows or check them with `expect`. This file only declares and validates the settings. The work is
@@ -47,12 +46,11 @@ param_spec expect_setting() {
                   "`true`, or a map of bounds",
           .in_form = false,
           .entries = {bound("min", "The smallest number that passes"),
-                      bound("max", "The largest number that passes")},
-          .min_protocol = settings_protocol_5};
+                      bound("max", "The largest number that passes")}};
 }
 
-result<process_command> make_command(const command_inputs& inputs) {
-  return data_host_command(inputs, "tutti._data.sql:main", {drivers_of_connections});
+result<process_command> make_command(const command_inputs& /*inputs*/) {
+  return data_host_command("tutti._data.sql:main", {drivers_of_connections});
 }
 
 std::vector<param_spec> entries() {
@@ -79,21 +77,18 @@ std::vector<param_spec> entries() {
     {.name = "severity",
      .help = "Whether a failed check fails the step (`error`, the default) or only warns",
      .choices = {"error", "warn"},
-     .in_form = false,
-     .min_protocol = settings_protocol_5},
+     .in_form = false},
     {.name = "partitions",
      .type = param_type::map,
      .help = "The [partitions](partitions.md#the-partitions-of-a-write) that the statements "
              "change: a value, a list or `{from, to}` for each parameter, as in `{day: $day}`",
      .is_data = true,
-     .in_form = false,
-     .min_protocol = settings_protocol_7},
+     .in_form = false},
     {.name = "partitions_query",
      .help = "In place of `partitions`: a query that runs after the statements, and returns "
              "a row for each changed partition",
      .verbatim = true,
-     .in_form = false,
-     .min_protocol = settings_protocol_7},
+     .in_form = false},
     references_setting()};
 }
 

@@ -12,12 +12,8 @@
 // the decision with it.
 namespace tutti::engine {
 
-/// Until the migration to owner shards (../hand_over.cpp), there are no claims, and steps ask and
-/// return directly.
-void permit_processor::on(const ask_permits& x) {
-  on(take_permits{.who = x.who, .terms = {.tags = x.tags}, .above = x.above, .share = x.share});
-}
-
+/// Until the migration to owner shards (../hand_over.cpp), there are no claims, and the steps that
+/// have asked under an older release return their permits directly.
 void permit_processor::on(const return_permits& x) {
   on(settle_permits{.who = x.who, .only = x.only});
 }

@@ -29,9 +29,8 @@ namespace tutti::engine {
 /// The queues of the tags of one owner. Rows that it has changed are looked up here first.
 class permit_processor : public processor {
 public:
-  using inbox
-    = message_list<take_permits, settle_permits, mark_blocked, apply_tag_limit, holders_counted,
-                   resume_entity, timer_fired, ask_permits, return_permits>;
+  using inbox = message_list<take_permits, settle_permits, mark_blocked, apply_tag_limit,
+                             holders_counted, resume_entity, timer_fired, return_permits>;
 
   permit_processor(permits_memory& memory, const surroundings& ctx)
     : processor(ctx),
@@ -39,7 +38,6 @@ public:
       state_(memory.state),
       before_(memory.state) {}
 
-  void on(const ask_permits& x);
   void on(const return_permits& x);
   void on(const take_permits& x);
   void on(const settle_permits& what);

@@ -1,7 +1,6 @@
 #include "runtime/engine/entities/signal/source/index.hpp"
 
 #include "runtime/engine/entities/signal/source/decode.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/tables.hpp"
 
 #include <boost/json/object.hpp>
@@ -63,11 +62,9 @@ status update_source_index(const std::string& signal, const source_state* next,
   const auto keys = next ? source_index_keys(*next) : std::set<std::string>{};
   if (keys == stale)
     return unit{};
-  // A new leader may learn of the protocol later than the node that has indexed the source.
+  // A source of an older release has no index rows until the census or a change writes them.
   const auto index_row = TUTTI_TRY(stored ? ctx.rows->get(*stale.begin())
                                           : std::optional<std::string>{});
-  if (!index_row && !all_speak(protocol_6, ctx))
-    return unit{};
   for (const auto& key : keys)
     if (stale.erase(key) == 0 || !index_row)
       out.rows.push_back({key, std::string{}});

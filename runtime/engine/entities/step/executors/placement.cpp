@@ -1,5 +1,4 @@
 #include "runtime/engine/entities/step/executors/process.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rules/job/pod_grant.hpp"
 
 // Executors come and go, so a new leader cannot ask all of them for a job as it asks the members.
@@ -14,7 +13,7 @@ namespace tutti::engine {
 void process_executor::reset_placement() {
   process_.dispatched_at = ctx_.steady_now;
   process_.executor.reset();
-  process_.lease_ms = all_speak(protocol_6, ctx_) ? ctx_.options->job_lease_ms : 0;
+  process_.lease_ms = ctx_.options->job_lease_ms;
   process_.awaits_placement = !process_.pod && !ctx_.options->runs_steps;
 }
 

@@ -6,7 +6,6 @@
 #include "runtime/engine/entities/step/executors/job_outcome.hpp"
 #include "runtime/engine/entities/step/executors/job_outputs.hpp"
 #include "runtime/engine/entities/step/status.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rules/job/built_in_variables.hpp"
 #include "runtime/engine/rules/job/credentials.hpp"
 #include "runtime/engine/rules/job/file_params.hpp"
@@ -283,7 +282,7 @@ void pod_executor::on_pod_ended(const pod_update& x) {
 
 /// Ends the attempt of a pod that was deleted, or could not be created.
 void pod_executor::on_pod_lost(const pod_update& x) {
-  if (x.logs && all_speak(protocol_7, ctx_))
+  if (x.logs)
     attempt_.write_row(worker_log_key(mem_.id, mem_.state.attempt, lost_log_position),
                        model::encode(saved_log_part{*x.logs, ctx_.now}));
   leave_pod();
@@ -338,9 +337,7 @@ void pod_executor::on(const output_data_told& x) {
   report.files.tolerated_loss = loss_by_log_rotation(*pod_, mem_,
                                                      !printed.empty() || !uploaded.empty());
   const auto verdict
-    = judge_attempt({.report = report,
-                     .place = job_ending::place_type::plain_pod,
-                     .strict_outputs = mem_.definition().strict_outputs.value_or(false)});
+    = judge_attempt({.report = report, .place = job_ending::place_type::plain_pod});
   if (verdict.has_failed()) {
     attempt_.set_failure_log(pod_->last_lines);
     take_outputs_of_failure(attempt_, uploaded, {});

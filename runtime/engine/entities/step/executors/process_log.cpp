@@ -1,5 +1,4 @@
 #include "runtime/engine/entities/step/executors/process.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rules/job/worker.hpp"
 #include "runtime/engine/state/saved_log.hpp"
 #include "runtime/model/stored.hpp"
@@ -43,7 +42,7 @@ void process_executor::settle_log(const job_update& report) {
     return;
   if (!is_lost_with_log(report))
     return erase_saved_log(0, lost_log_position);
-  // The report may have the end of the log, which is all that an executor of release 0.5.0 sends.
+  // The report may have the end of the log, which was not saved yet.
   const saved_log_part last{report.logs.value_or(model::log_archive{}), ctx_.now};
   attempt_.write_row(worker_log_key(mem_.id, mem_.state.attempt, lost_log_position),
                      model::encode(last));
@@ -52,7 +51,7 @@ void process_executor::settle_log(const job_update& report) {
 
 /// A quick job reports only its end, so its attempt is not RUNNING, and no row is looked for.
 bool process_executor::has_saved_log() const {
-  return attempt_.current_status() == model::step_status::running && all_speak(protocol_7, ctx_);
+  return attempt_.current_status() == model::step_status::running;
 }
 
 void process_executor::erase_saved_log(std::int64_t first, std::int64_t end) {

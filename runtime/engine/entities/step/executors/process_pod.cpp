@@ -3,7 +3,6 @@
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/entities/blob/client.hpp"
 #include "runtime/engine/entities/step/executors/process.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rules/job/executor_pod.hpp"
 #include "runtime/engine/rules/job/isolation.hpp"
 #include "runtime/engine/rules/job/pod.hpp"
@@ -190,7 +189,7 @@ bool process_executor::await_pod_status(const job_update& report) {
   // end Kubernetes has not reported yet.
   if (!pod || pod->stage != pod_stage::running || !pod->message.empty() || mem_.state.ending
       || report.phase != job_update::phase_type::lost || !report.was_terminated
-      || report.message.empty() || !all_speak(protocol_6, ctx_))
+      || report.message.empty())
     return false;
   pod->interruption = report.message;
   attempt_.mark_changed();

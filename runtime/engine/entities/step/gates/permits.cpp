@@ -9,7 +9,6 @@
 #include "runtime/engine/entities/step/declared_limits.hpp"
 #include "runtime/engine/entities/step/tags.hpp"
 #include "runtime/engine/entities/step/workflow_limit.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rules/graph/carried_leaves.hpp"
 #include "runtime/engine/rules/job/credentials.hpp"
 #include "runtime/model/connections/connection.hpp"
@@ -228,9 +227,6 @@ bool permit_gate::enter() {
     // They go first, so that the backlog of one key does not reach the tags that all keys share.
     tags->insert(tags->begin(), declared->begin(), declared->end());
   }
-  // Before protocol 6, running steps cannot be counted later.
-  if (!all_speak(protocol_6, ctx_))
-    std::erase_if(*tags, [](const wanted_tag& tag) { return tag.is_exempt; });
   if (tags->empty())
     return true;
   const auto route = route_for(state, *tags, *ctx_.rows);
@@ -242,8 +238,7 @@ bool permit_gate::enter() {
                       std::move(*tags),
                       steps_above(mem_.run->initiator()),
                       attempt_.current_share(),
-                      has_runs_below(definition.type)
-                        && (*route != permit_route::registry || all_speak(protocol_6, ctx_))};
+                      has_runs_below(definition.type)};
   attempt_.mark_changed();
   state.route = *route;
   if (*route != permit_route::none) {

@@ -6,7 +6,6 @@
 #include "runtime/engine/entities/step/key_reports.hpp"
 #include "runtime/engine/entities/step/questions.hpp"
 #include "runtime/engine/entities/step/signal_params.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rules/restart/start_over.hpp"
 #include "runtime/engine/state/earlier_runs.hpp"
 #include "runtime/model/environments/names.hpp"
@@ -139,8 +138,8 @@ namespace {
 
 /// For a step inside a loop or a dynamic workflow: its address in terms of the enclosing real run.
 /// Nothing for any other step.
-std::optional<entity_id> step_in_outer_run(const step_memory& mem, const surroundings& ctx) {
-  if (!is_inline(mem.id.workflow_id) || !all_speak(protocol_6, ctx))
+std::optional<entity_id> step_in_outer_run(const step_memory& mem) {
+  if (!is_inline(mem.id.workflow_id))
     return std::nullopt;
   if (mem.run->is_call())
     return defining_step(mem.run->loop->spec);
@@ -173,8 +172,8 @@ bool signal_gate::enter() {
                          .conditions = x.match_params.value_or(signal_conditions{}),
                          .any_date_format = defined && at < defined->size()
                                             && (*defined)[at].any_date_format == true,
-                         .outer_step = step_in_outer_run(mem_, ctx_)};
-    auto routed = route_to_signal(x.name, std::move(request), ctx_);
+                         .outer_step = step_in_outer_run(mem_)};
+    auto routed = route_to_signal(x.name, std::move(request));
     attempt_.send(std::move(routed.to), std::move(routed.what));
   });
   if (has_all)
@@ -191,7 +190,7 @@ void signal_gate::leave() {
   each_pending(mem_.state, [&](auto& x, std::int64_t position) {
     unwatch_signal request{{mem_.id, mem_.state.step_uuid, position},
                            x.match_params.value_or(signal_conditions{})};
-    auto routed = route_to_signal(x.name, std::move(request), ctx_);
+    auto routed = route_to_signal(x.name, std::move(request));
     attempt_.send(std::move(routed.to), std::move(routed.what));
   });
 }

@@ -247,7 +247,7 @@ result<foreach_state> begin_loop(const step_memory& mem, const surroundings& ctx
     return error{ec::bad_request, "foreach step " + to_string(mem.id) + " would nest "
                                     + std::to_string(depth) + " levels deep; the limit is "
                                     + std::to_string(ctx.options->depth_max)};
-  auto long_lists = find_long_lists(mem, ctx);
+  auto long_lists = find_long_lists(mem);
   auto values = shared_loop_values(mem, long_lists);
   if (!values)
     return values.error();

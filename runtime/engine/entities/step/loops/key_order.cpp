@@ -1,7 +1,6 @@
 #include "runtime/engine/entities/step/loops/key_order.hpp"
 
 #include "runtime/engine/entities/step/loops/foreach.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/state/scheduled_dates.hpp"
 #include "runtime/params/references.hpp"
 
@@ -48,7 +47,7 @@ std::int64_t launch_first_postponed(key_iterations& key) {
 } // namespace
 
 std::optional<key_order> key_order::open(step_memory& mem, const surroundings& ctx) {
-  if (mem.state.loop->strict || !all_speak(protocol_7, ctx))
+  if (mem.state.loop->strict)
     return std::nullopt;
   for (const auto& step : *mem.definition().steps) {
     if (!step.limits)

@@ -4,7 +4,6 @@
 #include "runtime/base/stored_list_format.hpp"
 #include "runtime/engine/entities/blob/client.hpp"
 #include "runtime/engine/entities/step/loops/seed.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rules/job/credentials.hpp"
 #include "runtime/engine/rules/job/input_digest.hpp"
 #include "runtime/model/stored.hpp"
@@ -66,9 +65,6 @@ result<bool> list_copier::advance() {
     auto copies = TUTTI_TRY(initial_list_copies(attempt_.memory(), *ctx.rows));
     if (copies.empty())
       return true;
-    if (!all_speak(protocol_6, ctx))
-      return unusable_list(copies.front(), "it is too long for members of an older release; "
-                                           "upgrade all members, and then restart the run");
     copies_ = std::move(copies);
     attempt_.arm_timeout();
   }

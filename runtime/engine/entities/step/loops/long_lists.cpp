@@ -1,6 +1,5 @@
 #include "runtime/engine/entities/step/loops/long_lists.hpp"
 
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/params/iterations.hpp"
 #include "runtime/params/stored_list.hpp"
@@ -12,13 +11,13 @@
 // request to launch iterations carries the items of those iterations.
 namespace tutti::engine {
 
-std::vector<std::string> find_long_lists(const step_memory& memory, const surroundings& ctx) {
+std::vector<std::string> find_long_lists(const step_memory& memory) {
   std::vector<std::string> names;
   for (const auto& [name, list] : loop_lists_of(memory.params.get())) {
     const auto* numbers = list.as<model::int_seq>();
     const auto is_long = params::array_length(list) >= params::long_list_items_min
                          && (numbers == nullptr || !numbers->compact());
-    if (params::may_be_stored_list(list) || (is_long && all_speak(protocol_6, ctx)))
+    if (params::may_be_stored_list(list) || is_long)
       names.push_back(name);
   }
   return names;

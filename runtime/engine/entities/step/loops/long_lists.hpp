@@ -9,7 +9,7 @@
 namespace tutti::engine {
 
 /// Their names: all stored lists, and the long ones in the step's params.
-std::vector<std::string> find_long_lists(const step_memory& memory, const surroundings& ctx);
+std::vector<std::string> find_long_lists(const step_memory& memory);
 
 /// The `loop_spec::loop_values`, in which each of `long_lists` is the range of its positions.
 result<model::value_map> shared_loop_values(const step_memory& memory,

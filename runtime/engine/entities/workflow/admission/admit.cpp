@@ -3,7 +3,6 @@
 #include "runtime/engine/bookkeeping/keys/merged_events.hpp"
 #include "runtime/engine/entities/step/tags.hpp"
 #include "runtime/engine/entities/workflow/admission/admission.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rules/start/build.hpp"
 #include "runtime/engine/state/child_run.hpp"
 #include "runtime/engine/state/run_date.hpp"
@@ -89,7 +88,7 @@ void run_admission::free_tags_above(const run_spec& queued) {
   if (tags && tags->empty())
     return;
   for (auto& step : steps_above(queued.initiator))
-    send(all_speak(protocol_6, ctx_) ? step.step : permits_entity(), return_permits{step, tags});
+    send(step.step, return_permits{step, tags});
 }
 
 /// Records a run that cannot start as failed, whatever the run strategy. If it has an `on_failure`

@@ -43,7 +43,7 @@ status run_admission::on(const start_run& request) {
   const auto names = TUTTI_TRY(versions_.names_for(request.child->deployment));
   if (!names)
     return postpone();
-  if (auto call = forwarded_call(state_, request, ctx_)) {
+  if (auto call = forwarded_call(state_, request)) {
     out_.sends.push_back(std::move(*call));
     return unit{};
   }

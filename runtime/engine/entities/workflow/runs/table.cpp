@@ -3,6 +3,7 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/not_found.hpp"
 #include "runtime/base/reason.hpp"
+#include "runtime/engine/bookkeeping/index/run_terms.hpp"
 #include "runtime/engine/bookkeeping/index/update.hpp"
 #include "runtime/model/environments/names.hpp"
 
@@ -72,7 +73,7 @@ void run_table::set_aside(run_ref run, run_summary summary) {
 }
 
 void run_table::count_end(run_ref run, run_summary& summary) {
-  summary.has_project_term = gets_project_term(state_.workflow_id, ctx_);
+  summary.has_project_term = !indexed_project(state_.workflow_id).empty();
   own_.blocking_failures += blocks(state_, summary) ? 1 : 0;
   index(run, summary);
   ended_.push_back(run);
