@@ -32,7 +32,7 @@ def release(version: str = "1.4") -> None:
                             notify=[record, tutti.shell("true")]).named("ship")()
     deploy(answer.region, answer.percent, answer.approver)
 
-@tutti.workflow(due="DUE", on_late=record)
+@tutti.workflow(due="DUE", on_late=[record, tutti.shell("echo late > DIRECTORY/shell")])
 def absent(version: str) -> None:
     deploy("eu", 0, version)
 """
@@ -95,3 +95,4 @@ def test_an_approval_notifies_and_returns_its_inputs_and_a_late_run_is_reported(
 
     soon(set_near_deadline)
     assert "it has not started" in written("LATE")
+    assert written("shell") == "late\n"

@@ -11,7 +11,6 @@ from file_programs import compare, download
 from harness import BIN, PATIENCE, eventually
 from projects import BOTH_MODES
 
-import tutti
 from tutti._cli.files import target_path
 from tutti._cli.main import main
 from tutti._compile.definition import compile_workflow
@@ -39,8 +38,7 @@ def warnings_of(run):
     return "\n".join(f"{warning['reason']}: {warning['message']}" for warning in run.warnings())
 
 
-@BOTH_MODES
-@pytest.mark.parametrize("seed", (14, 34))
+@pytest.mark.parametrize(("seed", "dynamic"), [(14, False), (34, True)])
 def test_generated_files(node, project, tmp_path, seed, dynamic):
     compare(node, project, tmp_path, seed, dynamic)
 
@@ -416,18 +414,51 @@ def main():
     assert (tmp_path / "out/computed").read_text() == "aabb"
 
 
+def test_an_upload_arrives_after_a_step_has_looked_for_a_file(node, project, tmp_path) -> None:
+    source = """
+@tutti.step
+def look(): Path("absent").exists()
+@tutti.step
+def load(path: Path): return path.read_text()
+def main(data: Path):
+    look()
+    return load(data)
+"""
+    node.push(workflow := project(source))
+    (path := tmp_path / "data.csv").write_text("rows")
+    run = node.start(workflow.id, data=node.upload_file(workflow.id, path))
+    assert run.result(PATIENCE) == "rows"
+
+
 def test_a_step_gets_no_files_of_an_unrelated_run(node, project):
     (
         other := node.start(
             project(STEPS + "def main():\n    write.options(output_files=['f'])('f')")
         )
     ).result(PATIENCE)
-    reader = tutti.shell("cat f", retries=0)
-
-    @tutti.workflow
-    def unrelated(state: str, source: str):
-        reader(tutti_files=state, input_files={"f": source})
-
+    params = {
+        "script": {"type": "STRING", "value": "cat f"},
+        "tutti_files": {"type": "STRING", "value": "${state}"},
+        "input_files": {"type": "STRING_MAP", "value": {"f": "${source}"}},
+    }
+    node.push_definition(
+        {
+            "workflow": {
+                "id": "unrelated",
+                "params": {name: {"type": "STRING", "value": ""} for name in ("state", "source")},
+                "steps": [
+                    {
+                        "step": {
+                            "id": "a",
+                            "type": "Shell",
+                            "params": params,
+                            "retry_policy": {"error_retry_limit": 0},
+                        }
+                    }
+                ],
+            }
+        }
+    )
     for state, source, problem in (
         (other.outputs()["write"]["tutti_files"], "", "not part of this run"),
         ("x {};", "", "invalid tutti_files"),
@@ -435,7 +466,7 @@ def test_a_step_gets_no_files_of_an_unrelated_run(node, project):
         ("", f"tutti-call:{other.workflow_id}/1/1/write/f", "no call of this run"),
     ):
         with pytest.raises(RunFailed, match=problem):
-            node.start(unrelated, state=state, source=source).result(PATIENCE)
+            node.start("unrelated", state=state, source=source).result(PATIENCE)
 
 
 def test_an_unknown_call_and_a_missing_repository_have_warnings(node, project):

@@ -181,6 +181,9 @@ class StepFiles:
         """Whether the state carries this file, or changes in this directory of which none
         was lost.
         """
+        # Such a name is not in the project, and would match the patterns of the kind `read`.
+        if not name or os.path.isabs(name):
+            return False
         if name in self._all and self._all[name].kind != "directory":
             return self._all[name].kind != "lost"
         kinds = {

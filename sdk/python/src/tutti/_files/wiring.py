@@ -40,6 +40,15 @@ def _is_hook(node: Node) -> bool:
     return "runs_on" in node.options.get("extra", ())
 
 
+def _question(node: Node) -> str:
+    """Returns the expression that asks for the changes before the step."""
+    question = f"{_ADDRESS}{node.id};'"
+    if node.options.get("extra", {}).get("runs_on") != "LATE":
+        return question
+    # The hook also reports a run that has not started. Its instance is then 0, which has no files.
+    return f"(workflow_instance_id == 0 ? '' : {question})"
+
+
 def _is_cached(node: Node) -> bool:
     return node.kind == "python" and bool(node.options.get("cache"))
 
@@ -270,7 +279,7 @@ class Wiring:
             )
         for source in reversed(self._sources[node]):
             if source is None:
-                code += f" + {_ADDRESS}{node.id};'"
+                code += f" + {_question(node)}"
             elif _is_cached(source):
                 code += f" + params.getFromStepOrDefault('{source.id}', '{FILES}', '')"
             else:
