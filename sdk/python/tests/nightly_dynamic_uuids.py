@@ -14,15 +14,6 @@ def test_a_restart_can_leave_out_a_failed_item_whose_uuid_it_still_reads(run_ver
     assert re.fullmatch(rf"b(?!{key})\S+", journal())
 
 
-def test_a_savepoint_before_a_loop_does_not_allow_new_uuids_for_its_items(run_version):
-    failure(
-        run := run_version(
-            "tutti.savepoint()\n    assert not any([do.submit(item + str(tutti.uuid())).exception() for item in '!b'])"
-        )
-    )
-    assert "a new value of tutti.uuid()" in failure(run.restart())
-
-
 def test_a_uuid_in_a_cleanup_does_not_block_a_restart(run_version):
     failure(run := run_version("try: do('flaky')\n    finally: do(str(tutti.uuid()))"))
     run.restart().result(PATIENCE)

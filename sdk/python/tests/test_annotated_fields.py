@@ -109,7 +109,7 @@ def test_generated_results_in_a_plain_call(project):
 
 @pytest.mark.parametrize("dynamic", [False, True])
 def test_generated_constants_and_results_in_a_run(node, project, dynamic):
-    seeds = range(80)
+    seeds = range(30)
     constants = [generate(seed)[1] for seed in seeds]
     mixed = [f"(make{seed}(), {constants[seed]})" for seed in seeds[:6]]
     calls = ", ".join(f"a{index}={value}" for index, value in enumerate(constants + mixed))

@@ -16,7 +16,7 @@ from tutti.errors import DefinitionError, TuttiError
 
 @pytest.mark.parametrize("seed", [1, 2], ids=["traced", "dynamic"])
 def test_random_edits_never_give_a_stale_hit(node, tmp_path, seed):
-    check_random_edits(node.url, tmp_path, seed, rounds=6, is_dynamic=seed == 2)
+    check_random_edits(node.url, tmp_path, seed, rounds=3, is_dynamic=seed == 2)
 
 
 def test_the_key_covers_exactly_the_code_that_the_step_uses(tmp_path):

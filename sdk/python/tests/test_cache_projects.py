@@ -4,13 +4,13 @@ import json
 
 import pytest
 from harness import PATIENCE
+from projects import BOTH_MODES
 from test_project import cli, write
 
 from tutti.errors import RunFailed
 
 
-@pytest.mark.parametrize("kind", ["traced", "dynamic", "yaml"])
-def test_a_package_of_the_node_needs_a_cache_version(node, tmp_path, kind):
+def test_a_package_of_the_node_needs_a_cache_version(node, tmp_path):
     def run(module, version, code):
         job = {
             "id": "load",
@@ -22,33 +22,23 @@ def test_a_package_of_the_node_needs_a_cache_version(node, tmp_path, kind):
             {
                 "flow.yaml": "tutti: 1\nworkflow: "
                 + json.dumps({"id": "unlocked_yaml", "bundle": ".", "jobs": [{"job": job}]}),
-                "flow.py": f"""
-import tutti
-
-@tutti.step(cache="1h", {f"cache_version={version!r}" if version else ""})
-def load() -> None:
-    import {module}
-
-@tutti.workflow(dynamic={kind == "dynamic"})
-def unlocked_{kind}() -> None:
-    load()
-""",
+                "flow.py": f"def load() -> None:\n    import {module}\n",
             },
         )
-        return " ".join(
-            cli(
-                node, tmp_path, "run", "flow.yaml" if kind == "yaml" else "flow.py", code=code
-            ).split()
-        )
+        return " ".join(cli(node, tmp_path, "run", "flow.yaml", code=code).split())
 
     run("multiprocessing, zoneinfo", None, 0)
     assert "cannot import iniconfig from the node" in run("iniconfig", None, 1)
     run("iniconfig", "1", 0)
 
 
-def test_the_key_covers_the_packages_that_the_node_shares_with_the_push(node, project, monkeypatch):
+@BOTH_MODES
+def test_the_key_covers_the_packages_that_the_node_shares_with_the_push(
+    node, project, monkeypatch, dynamic
+):
     workflow = project(
         "@tutti.step(cache=True)\ndef load():\n    import iniconfig\ndef main():\n    load()",
+        dynamic=dynamic,
     )
     node.start(workflow).result(PATIENCE)
     monkeypatch.setattr(

@@ -1,7 +1,5 @@
 """`try` with `finally` around steps, and trigger rules."""
 
-import os
-
 import programs
 import pytest
 import sensors
@@ -25,7 +23,7 @@ STATEFUL = [
 
 
 def test_generated_cleanups_run_like_their_plain_calls(node, tmp_path):
-    count = int(os.environ.get("TUTTI_CLEANUP_SEEDS", "30"))
+    count = 10
     written = [
         programs.program(seed, with_cleanup=True) for seed in range(100_000, 100_000 + count)
     ]

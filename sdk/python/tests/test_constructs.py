@@ -20,7 +20,7 @@ ACCEPTED = [
     "z, e, r, p = zip(xs, xs), enumerate(xs), reversed(xs), itertools.product(xs, [1])\n"
     "return bool(zip(xs, [])), isinstance(r, list), list(z), list(e), list(e), [x for x in r], [x for x in r], list(p), list(p)",
     "ys = [n]\nz = zip(ys, xs)\nys.append(7)\nreturn dict(z), list(itertools.islice(enumerate(reversed(xs), 1), 1)), sorted(iter(xs))",
-    "return [(i, y) for i, y in enumerate(inc(T, x) for x in tutti.each(xs))], dict(zip(xs, (inc(T, x) for x in tutti.each(xs))))",
+    "return [(i, y) for i, y in enumerate([inc(T, x) for x in tutti.each(xs)])], dict(zip(xs, (inc(T, x) for x in tutti.each(xs))))",
     "return [inc(T, i + a) for i, (a, _) in tutti.each(enumerate(zip(xs, xs)))]",
     "d = {x: n for x in xs}\nreturn f'{d.keys()} {d.values()}', d.values() == [n, n], isinstance(d.items(), list), list(d)",
     "return list(zip(itertools.repeat(n), xs, xs)), [inc(T, x + k) for x, k in zip(tutti.each(xs), itertools.repeat(1))]",
@@ -248,12 +248,9 @@ REJECTED = [
         "with alert():  # !\n    say(T, n)",
         "on_failure=",
     ),
-    ("import subprocess\nif n:\n    subprocess.check_output(['true'])  # !", "Move it into a step"),
-    ("import subprocess\nif n:\n    code = subprocess.call(['true'])  # !", "Move it into a step"),
-    (
-        "import sqlite3\ndb = sqlite3.connect(':memory:')\nif n:\n    db.execute('create table t(x)')  # !",
-        "changes a database",
-    ),
+    ("import subprocess\nif n:\n    code = subprocess.call(['true'])  # !", "starts a process"),
+    ("import sqlite3\nsay(T, str(sqlite3.connect(':memory:')))  # !", "opens a connection"),
+    ("import socket\nsocket.setdefaulttimeout(None)  # !", "setdefaulttimeout() for its effect"),
     (
         "import joblib\njoblib.Parallel(n_jobs=2)(joblib.delayed(inc)(T, k) for k in (1, 2))  # !",
         "Call it directly",
@@ -325,31 +322,12 @@ LIBRARY_OBJECTS = "import logging, socket, sys\nTABLE, RNG, LOG = bytearray(2), 
         ("LOG.propagate = True", "changes LOG"),
         ("sys.path.append('/nonexistent')", r"changes sys\.path"),
         ("sys.dont_write_bytecode = sys.dont_write_bytecode", "changes the module sys"),
-        ("socket.setdefaulttimeout(None)", "setdefaulttimeout"),
     ],
 )
 def test_a_change_to_a_library_gets_a_warning(body, warning, tmp_path, monkeypatch):
     monkeypatch.syspath_prepend(tmp_path)  # Restores sys.path.
     with pytest.warns(DefinitionWarning, match=warning):
         load(tmp_path, f"{body}\nsay(T, n)", LIBRARY_OBJECTS)[1].definition()
-
-
-@pytest.mark.parametrize(
-    "read",
-    [
-        "subprocess.check_output(['echo', 'a'], text=True).strip()",
-        "bool(tempfile.TemporaryFile().close())",
-        "sqlite3.connect(':memory:').execute('select 1').fetchone()",
-    ],
-)
-def test_a_read_in_a_branch_or_a_loop_gets_only_a_warning(read, tmp_path):
-    body = "for x in tutti.each(xs):\n    if x:\n        say(T, read())"
-    with pytest.warns(DefinitionWarning, match="when the workflow is pushed"):
-        load(
-            tmp_path,
-            body,
-            f"import sqlite3, subprocess, tempfile\ndef read():\n    return {read}\n",
-        )[1].definition()
 
 
 @pytest.mark.parametrize(("total", "steps"), [(True, ["row"]), (False, ["row", "check"])])

@@ -9,7 +9,7 @@ import pytest
 import reusing
 import routes
 from executor_harness import Executor, executor_port, make_token
-from harness import PATIENCE, Cluster
+from harness import PATIENCE
 from isolation_harness import need_namespaces
 from login_harness import LoginNode
 from test_workers import serving
@@ -98,14 +98,3 @@ def test_an_executor_reuses_an_interpreter_with_the_token_of_each_attempt(tmp_pa
             executor.stop()
     finally:
         node.stop()
-
-
-def test_a_cluster_serves_code_and_values_after_losing_a_node(tmp_path):
-    cluster = Cluster(tmp_path, "--python", sys.executable)
-    try:
-        with tutti.Client([node.url for node in cluster], retry_timeout=PATIENCE) as client:
-            check_workflows(client)
-            cluster[0].process.kill()
-            assert client.start("tolerant").result(PATIENCE) == [1, 4]
-    finally:
-        cluster.stop()

@@ -156,9 +156,7 @@ def test_what_would_differ_from_the_plain_call_fails_with_its_line(start, journa
         ("working_directory", "the working directory"),
         ("context_variable", "variable tenant"),
         ("precision", "decimal context"),
-        ("output_directory", "return its Path"),
-        ("output_file", "leaves lost"),
-        ("current_directory", "leaves journal"),
+        ("output_directory", "changed out/journal only in its own copy"),
         ("rescheduled_global", "count_polls has changed"),
     ],
 )
@@ -184,9 +182,8 @@ def test_an_ignored_failure_also_fails_the_plain_call():
         ("ignored_future", "load", "publish load", "load"),
         ("ignored_gather", "load", "load", "load"),
         ("ignored_task", "load", "load", "load"),
-        ("staging", "load", "create load drop", "create load drop"),
+        ("staging", "load", "create load drop", "load drop"),
         ("staging", "drop", "create load drop", "drop"),
-        ("staging_with_flag", "load", "extract create load drop", "create load drop"),
     ],
 )
 def test_a_restart_repeats_what_failed_or_was_undone(
@@ -195,7 +192,7 @@ def test_a_restart_repeats_what_failed_or_was_undone(
     for step in broken.split():
         (tmp_path / f"break-{step}").touch()
     message = failure(run := start(name))
-    assert "is broken" in message or "the load has failed" in message, message
+    assert "is broken" in message, message
     assert journal() == first
     for path in tmp_path.glob("break-*"):
         path.unlink()
@@ -219,7 +216,7 @@ def test_a_restart_repeats_what_failed_or_was_undone(
             ),
             (
                 "do('create')\n    try: do('load'); do('check')\n    finally: do('drop')",
-                "create load check drop",
+                "load check drop",
             ),
         ],
     ],
@@ -292,10 +289,12 @@ def test_a_second_restart_does_not_repeat_items_with_new_uuids_unless_the_call_i
 
 
 def test_a_restart_after_a_cleanup_does_not_replace_a_uuid_silently(run_version, journal):
-    body = "key = tutti.uuid()\n    {}\n    try: do(str(key)); {}\n    finally: do('close')".format
-    failure(run_version(body("", "1 / 0")))
-    first = journal().split()[0]
-    assert "a new value of tutti.uuid()" in failure(run_version(body("", "do('b')")))
+    body = (
+        "try: do('open'); key = tutti.uuid(); {}; do(str(key)); {}\n    finally: do('close')".format
+    )
+    failure(run_version(body("pass", "1 / 0")))
+    first = journal().split()[1]
+    assert "a new value of tutti.uuid()" in failure(run_version(body("pass", "do('b')")))
     run_version(body("tutti.savepoint()", "do('b')")).result(PATIENCE)
     assert journal() == f"{first} b close"
 
@@ -347,9 +346,9 @@ def test_a_path_in_the_bundle_is_the_same_argument_on_each_node(monkeypatch, tmp
         monkeypatch.setenv("TUTTI_BUNDLE", bundle)
         digests.append(Identity(None).digest(path := Path(bundle, "rows.csv")))
         trees.append(
-            ArgumentCodec(
-                store := BlobStore(), Origins(), Secrets(), for_steps=True, keeps_types=True
-            ).encode(path, ANY)
+            ArgumentCodec(store := BlobStore(), Origins(), Secrets(), for_steps=True).encode(
+                path, ANY
+            )
         )
         assert Codec(store, trust=True).decode(trees[0], ANY) == path
     assert digests[0] == digests[1] != digests[2] and trees[0] == trees[1] != trees[2]

@@ -5,7 +5,6 @@ import pytest
 from agreement import compare_programs
 from dynamic_runs import failure
 from harness import PATIENCE
-from projects import BOTH_MODES
 from restart_agreement import STEP, compare_restarts, restarted_calls
 
 # Each item waits for the next one, so a sequential loop would never finish. The first process of the function crashes.
@@ -37,11 +36,10 @@ def main():
 """
 
 
-@BOTH_MODES
-def test_loops_with_options_run_like_the_undecorated_code(node, tmp_path, dynamic):
-    seeds = range(20_000 + 100 * dynamic, 20_000 + 100 * dynamic + len(programs.LOOPS))
+def test_loops_with_options_run_like_the_undecorated_code(node, tmp_path):
+    seeds = range(20_100, 20_100 + len(programs.LOOPS))
     problems, counts = compare_programs(
-        node, [programs.program(seed, dynamic=dynamic, with_loop=True) for seed in seeds], tmp_path
+        node, [programs.program(seed, dynamic=True, with_loop=True) for seed in seeds], tmp_path
     )
     assert not problems, "\n\n".join(problems)
     assert counts["returned"] > 5 and counts["failed"] > 0, counts

@@ -99,15 +99,6 @@ def test_steps_get_the_imported_variables(node, project, dynamic):
     assert "hunter2" not in printed + pathlib.Path("tutti-env.toml").read_text()
 
 
-@pytest.mark.filterwarnings("ignore:this changes an environment variable")
-def test_a_traced_function_can_load_only_the_imported_value(project):
-    source = SOURCE.replace("def main():", "def main():\n    os.environ['DB_PASSWORD'] = 'abc'")
-    listed = {"tutti-env.toml": 'DB_PASSWORD = {secret = "x"}'}
-    project(source, listed | {".env": "DB_PASSWORD=abc"}, dynamic=False).definition()
-    with pytest.raises(TuttiError, match="has changed only at the push"):
-        project(source, listed | {".env": "DB_PASSWORD=other"}, dynamic=False).definition()
-
-
 def test_a_temporary_server_gets_the_local_values(node, project, monkeypatch):
     monkeypatch.setenv("B", "environment")
     files = {

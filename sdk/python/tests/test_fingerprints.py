@@ -62,7 +62,7 @@ def test_a_call_does_not_get_the_kept_result_of_another(node, tmp_path, monkeypa
     ]
     assert len(warnings) == 1
     assert (
-        "the steps [child, each_item, load] call another function or have other arguments"
+        "the steps [child, each_item, load, project_files] call another function or have other arguments"
         in warnings[0]
     )
 
@@ -83,7 +83,7 @@ def test_a_new_default_repeats_the_calls_that_depend_on_it(node, tmp_path, monke
     )
     assert run.result() == ["users: ['rows of users!', 'rows of usersa!', 'rows of usersb!']"]
     assert (
-        "the steps [child, each_item, load] call another function or have other arguments"
+        "the steps [child, each_item, load, project_files] call another function or have other arguments"
         in warning
     )
 

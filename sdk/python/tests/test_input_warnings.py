@@ -4,6 +4,8 @@ import pytest
 from harness import PATIENCE
 from projects import BOTH_MODES
 
+from tutti.errors import DefinitionError
+
 CACHED = """
 import datetime
 @tutti.step(cache="1h")
@@ -43,7 +45,7 @@ def test_a_run_names_the_variables_that_its_steps_lack(node, project, dynamic):
 def test_a_cache_hit_names_what_its_key_lacks(node, project, dynamic):
     first = node.start(workflow := project(CACHED, dynamic=dynamic)).result(PATIENCE)
     assert (run := node.start(workflow.id)).result(PATIENCE) == first
-    assert [warning["reason"] for warning in run.warnings()] == ["cache_incomplete"] * 2
+    assert [warning["reason"] for warning in run.warnings()] == ["cache_incomplete"]
 
 
 @BOTH_MODES
@@ -55,3 +57,11 @@ def test_a_returned_file_is_not_lost(node, project, dynamic):
         True,
         False,
     ]
+
+
+def test_a_cached_step_with_a_trigger_rule_cannot_ignore_its_files(project) -> None:
+    step = "@tutti.step(cache=True, trigger_rule='all_done', {})\ndef read(path: Path): ...\n"
+    source = step + "def main():\n    tutti.shell('true')()\n    read(OUT)"
+    with pytest.raises(DefinitionError, match="cannot cover the files at its argument path"):
+        project(source.format("")).definition()
+    project(source.format("cache_files=[]")).definition()

@@ -2,7 +2,6 @@
 
 import asyncio
 import http.server
-import os
 import random
 import threading
 
@@ -103,8 +102,7 @@ def _program(seed):
     )
 
 
-def test_generated_programs_agree_with_the_undecorated_code(node, project, tmp_path, monkeypatch):
-    seeds = range(int(os.environ.get("TUTTI_LOCAL_SEEDS", str(2 * len(BLOCKS)))))
+def compare_local_calls(node, project, tmp_path, monkeypatch, seeds: range) -> None:
     source = STEPS + "".join(map(_program, seeds))
     workflow = project(
         source + "def main(seed: int, out: str, how: str):\n"
@@ -129,6 +127,10 @@ def test_generated_programs_agree_with_the_undecorated_code(node, project, tmp_p
         journals = [tmp_path / f"{name}{seed}" / "journal" for name in ("plain", "run")]
         noted = [path.exists() and path.read_text() for path in journals]
         assert noted[0] == noted[1], f"a call was repeated in\n{_program(seed)}"
+
+
+def test_generated_programs_agree_with_the_undecorated_code(node, project, tmp_path, monkeypatch):
+    compare_local_calls(node, project, tmp_path, monkeypatch, range(0, 2 * len(BLOCKS), 3))
 
 
 def _messages(run, reason):

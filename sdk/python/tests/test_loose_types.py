@@ -15,16 +15,13 @@ from tutti._values.params import from_param, to_outputs
 from tutti._values.store import BlobStore
 
 
-def test_a_string_is_a_path_and_a_tuple_gets_its_field_names(node, tmp_path, monkeypatch):
+def test_a_string_in_a_field_is_a_path_and_a_tuple_gets_its_field_names(
+    node, tmp_path, monkeypatch
+):
     monkeypatch.chdir(tmp_path)
     run = node.start(loose_types.training)
-    for trained, *texts in (loose_types.training(), run.result(PATIENCE)):
-        assert (type(trained), trained.model.read_text(), trained.count, texts) == (
-            Trained,
-            "weights",
-            4,
-            ["weights", "('model.txt', None)"],
-        )
+    for result in (loose_types.training(), run.result(PATIENCE)):
+        assert result == (4, "weights", "('model.txt', None)")
     assert run.outputs()["train"]["count"] == 3
 
 

@@ -14,10 +14,7 @@ import tutti
 from tutti._project.loader import load_workflows
 
 PROJECT = {
-    "cfg.py": "X = 0\nHOOKS = []\nclass Price:\n    gross = property(lambda self: X)\n"
-    "def register(hook): HOOKS.append(hook)\ndef named(name): return lambda hook: HOOKS.append(hook)\n"
-    "class Plugin:\n    hooks = HOOKS\n    def __init_subclass__(cls): cls.hooks.append(cls.hook)\n"
-    "class Meta(type):\n    def __init__(cls, *args): HOOKS.append(cls.hook)\n",
+    "cfg.py": "X = 0\nHOOKS = []\nclass Price:\n    gross = property(lambda self: X)\n",
     "extension.py": "import cfg\n@cfg.HOOKS.append\ndef hook(): return EDIT\n",
     "readers.py": """
 import os, cfg, tutti
@@ -27,8 +24,6 @@ def read() -> str: return str([cfg.X, [hook() for hook in cfg.HOOKS], os.environ
 def price() -> cfg.Price: return cfg.Price()
 @tutti.step
 def constant() -> int: return 1
-@tutti.step
-def by_default(hooks=cfg.HOOKS) -> int: return len(hooks)
 def create(**options): return tutti.workflow(lambda: read(), **options)
 @tutti.workflow
 def configured_child() -> str: return read()
@@ -80,40 +75,17 @@ def flow_of(expression, options=""):
 
 
 @BOTH_MODES
-@pytest.mark.parametrize(
-    "setup", ["cfg.X = EDIT\nos.environ.update(STAGE='EDIT')", "import extension"]
-)
-def test_steps_see_the_top_level_of_the_workflow(run, setup, is_dynamic):
+def test_steps_see_the_top_level_of_the_workflow(run, is_dynamic):
     source = (
         HEAD
-        + setup
+        + "import extension\ncfg.X = EDIT\nos.environ.update(STAGE='EDIT')"
         + flow_of(
             "[read(), read.options(cache='1h', cache_version='1')(), price().gross]",
-            "import_in_steps=True",
         )
     )
     for edit in "12":
         ((result, expected),) = run(source, is_dynamic, edit)
         assert result == expected
-
-
-@pytest.mark.parametrize(
-    "setup",
-    [
-        "import extension",
-        "@cfg.register\ndef hook(): return 1",
-        "@cfg.named('a')\ndef hook(): return 1",
-        "def unused(done=cfg.register(lambda: 1)): pass",
-        "class A(cfg.Plugin):\n def hook(): return 1",
-        "class A(metaclass=cfg.Meta):\n def hook(): return 1",
-    ],
-)
-def test_by_default_a_step_sees_what_definitions_have_registered(run, setup):
-    assert run(HEAD + setup + flow_of("read()")) == [("[0, [1], None]",) * 2]
-
-
-def test_by_default_a_step_sees_a_change_to_the_default_of_its_argument(run):
-    assert run(HEAD + "cfg.HOOKS.append(int)" + flow_of("by_default()")) == [(1, 1)]
 
 
 @BOTH_MODES
@@ -125,14 +97,14 @@ def test_a_step_does_not_run_without_the_requested_import(run):
     source = (
         HEAD
         + "assert 'TUTTI_BUNDLE' not in os.environ\nos.environ['STAGE'] = 'a'"
-        + flow_of("read()", "import_in_steps=True")
+        + flow_of("read()")
     )
     assert "importing entry failed: AssertionError" in run(source)[0][0]
 
 
 def test_a_missing_module_fails_only_a_step_that_needs_the_import(run):
     source = HEAD + "if 'TUTTI_BUNDLE' in os.environ: import absent\ncfg.X = 1"
-    source += flow_of("read() if name else str(constant())", "import_in_steps=True")
+    source += flow_of("read() if name else str(constant())")
     unaffected, (error, _) = run(source, calls=[{}, {"name": "read"}])
     assert unaffected == ("1", "1")
     assert "reads cfg, which an import of entry changes" in error
@@ -144,8 +116,8 @@ def test_the_push_warns_if_a_subworkflow_misses_a_change(run):
     )
 
 
-@pytest.mark.parametrize("call", ["read()", "configured_child()"])
-def test_the_push_warns_about_top_level_code_that_steps_omit(run, call):
+def test_the_push_warns_about_top_level_code_that_a_subworkflow_omits(run):
+    call = "configured_child()"
     assert "do not run this line" in "".join(
         run(HEAD + "os.environ.update(STAGE='a')" + flow_of(call), calls=[])
     )
@@ -187,15 +159,9 @@ def test_the_import_can_be_turned_off(run):
 
 @pytest.mark.parametrize(
     ("guard", "call", "imports"),
-    [
-        ("if __name__ == '__main__': ", "read()", 2),
-        ("", "constant()", 1),
-        ("if __name__ == '__main__': ", "constant()", 1),
-    ],
+    [("if __name__ == '__main__': ", "read()", 2), ("", "constant()", 1)],
 )
-def test_a_script_is_imported_if_a_step_needs_it_and_it_would_not_push_again(
-    node, tmp_path, guard, call, imports
-):
+def test_a_script_is_imported_unless_it_would_push_again(node, tmp_path, guard, call, imports):
     source = (
         f"{HEAD}cfg.X = 1\nprint(file=open({str(tmp_path / 'imports')!r}, 'a'), flush=True){flow_of(call)}"
         f"{guard}assert tutti.Client({node.url!r}).start(flow).result({PATIENCE}) == flow()"

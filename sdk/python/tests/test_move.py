@@ -160,7 +160,7 @@ def test_a_variable_that_the_function_sets_is_not_missing(project):
 def test_a_rehearsal_says_that_the_import_needs_a_server(project):
     workflow = project(f"TOKEN = os.getenv('TOKEN')\n{READ_TOKEN}", {".env": "TOKEN=1"})
     assert "`tutti dev` is running" in str(export([workflow], is_local=True)[0].notices)
-    assert "tutti dev" not in notices(workflow)
+    assert "`tutti dev` is running" not in notices(workflow)
 
 
 def test_the_list_of_what_stays_behind_follows_the_project(project, monkeypatch):

@@ -111,7 +111,6 @@ def test_a_handler_does_not_get_the_errors_of_the_tracer(project, capsys):
         ("if n: a(undefined)", "NameError"),
         ("for x in tutti.each([1], skip_failed=True): return a(x)", "need independent iterations"),
         ("while a(): tutti.approval('Go?')()", "cannot ask for an approval"),
-        ("if n: (OUT / 'a').write_text('')", "Move it into a step"),
     ],
 )
 def test_what_would_go_wrong_in_a_dynamic_workflow_is_still_rejected(project, body, problem):
@@ -147,9 +146,7 @@ def test_the_push_names_unrecorded_reads_and_sequential_loops(project, body, adv
 
 
 def test_a_run_lists_the_current_files(node, project, tmp_path, capsys):
-    with pytest.warns(DefinitionWarning, match="each run gets the same files"):
-        project(listing := source("return a(os.listdir(OUT))")).definition()
-    node.push(workflow := project(listing))
+    node.push(workflow := project(source("return a(os.listdir(OUT))")))
     assert "runs as a dynamic workflow: this lists a directory" in capsys.readouterr().err
     (tmp_path / "out/new.csv").touch()
     assert node.start(workflow.id).result(PATIENCE) == ["new.csv"]

@@ -105,9 +105,13 @@ SETTINGS = {"suffix": ""}
         (
             "def flow():\n    if say('a') > 100:\n        note('alert')",
             "# alert",
-            "Move it into a step",
+            "this changes files",
         ),
-        ("def flow():\n    os.environ['TARGET'] = 'scratch'\n    say('a')", "say('a')", "env="),
+        (
+            "def flow():\n    os.environ['TARGET'] = 'scratch'\n    say('a')",
+            "'scratch'",
+            "changes an environment variable",
+        ),
         ("def flow():\n    SETTINGS['suffix'] = '!'\n    say('a')", "say('a')", "reads SETTINGS"),
         (
             "def flow():\n    with ThreadPoolExecutor(1) as pool:\n        list(pool.map(say, ['a']))",

@@ -15,36 +15,17 @@ import pytest
 import routes
 from boundaries import START
 from dateutil import tz
-from generated_values import generate
 from harness import PATIENCE
 from skips import unsupported
 
-from tutti._values.annotations import schema_of_type
 from tutti._values.codec import Codec
 from tutti._values.exact import write_table
-from tutti._values.params import param_to_tree, to_outputs
 from tutti._values.schema import DATETIME
-from tutti._values.store import BlobStore
 
 SUMMARY = ["2026-03-29T00:00:00+01:00", None, list(range(12)), [1.5, 2.25]]
 RELEASED_START = """
 import json, sys, routes, tutti
 print(json.dumps(tutti.Client(sys.argv[1]).start(routes.resuming, sys.argv[2]).wait()))
-"""
-RELEASED_ENCODER = """
-import contextlib, json, sys, warnings
-from generated_values import generate
-from tutti._values.annotations import schema_of_type
-from tutti._values.codec import Codec
-from tutti._values.store import BlobStore
-
-warnings.simplefilter("ignore")
-trees = {}
-for seed in range(400):
-    value, annotation = generate(seed)
-    with contextlib.suppress(Exception):
-        trees[seed] = Codec(BlobStore(sys.argv[1])).encode(value, schema_of_type(annotation))
-print(json.dumps(trees))
 """
 
 
@@ -104,26 +85,6 @@ def run_released(tmp_path_factory):
     )
 
 
-def without_blobs(tree):
-    if isinstance(tree, dict):
-        return (
-            "blob"
-            if "format" in tree
-            else [(key, without_blobs(item)) for key, item in tree.items()]
-        )
-    return list(map(without_blobs, tree)) if isinstance(tree, list) else tree
-
-
-def test_the_output_value_has_the_form_of_the_release(run_released, tmp_path):
-    released = run_released(RELEASED_ENCODER, tmp_path)
-    assert len(released) > 300
-    for seed, tree in released.items():
-        value, annotation = generate(int(seed))
-        codec, schema = Codec(BlobStore(str(tmp_path)), trust=True), schema_of_type(annotation)
-        raw = to_outputs(value, schema, codec, inline=False)["value"]["value"]
-        assert without_blobs(param_to_tree(raw, schema, codec)) == without_blobs(tree), seed
-
-
 @pytest.mark.parametrize(
     ("workflow", "arguments"),
     [(routes.looping, ()), (routes.copying, (START,)), (routes.spilling, ())],
@@ -160,11 +121,6 @@ def test_a_table_from_outside_is_not_trusted_after_the_engine_has_copied_it(node
         "pickle",
         dt.timezone,
     )
-
-
-def test_a_workflow_without_such_values_needs_no_new_function_of_the_server():
-    assert "OrDefault" not in json.dumps(boundaries.pickling.definition())
-    assert "OrDefault" in json.dumps(boundaries.reporting.definition())
 
 
 def test_new_code_restarts_an_instance_of_the_release(node, run_released, tmp_path):

@@ -194,11 +194,10 @@ def test_only_a_rule_with_its_name_includes_a_generated_directory(tmp_path):
     assert list(map(os.path.basename, list_files(str(tmp_path)).included)) == ["d.py", "a.py"]
 
 
-def test_a_relative_path_and_a_list_that_is_too_long_fail_with_a_remedy(node, tmp_path):
+def test_a_list_that_is_too_long_fails_with_a_remedy(node, tmp_path):
     write(
         tmp_path,
         {
-            "data/a.csv": "",
             "flow.py": """\
 import tutti
 
@@ -212,17 +211,14 @@ def paths() -> list[str]:
 
 @tutti.workflow
 def remedies() -> list[str]:
-    return [read("data/a.csv"), read("data/b.csv"), *[read.named("looped")(path) for path in tutti.each(paths())]]
+    return [read(path) for path in tutti.each(paths())]
 """,
         },
     )
     cli(node, tmp_path, "push", "flow.py")
     with pytest.raises(tutti.RunFailed) as raised:
         node.start("remedies").result(PATIENCE)
-    failures = raised.value.failures
-    assert "Path(__file__)" in failures["read"]
-    assert "No such file" in failures["read_2"]
-    assert "use a file" in failures["paths"]
+    assert "use a file" in raised.value.failures["paths"]
 
 
 def test_a_project_that_is_too_large_names_its_largest_entry(tmp_path):

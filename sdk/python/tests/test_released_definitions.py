@@ -26,6 +26,8 @@ def test_an_unchanged_workflow_keeps_its_step_ids(name):
         return {
             step["id"]: step.get("params", {}).get("python", {}).get("value", {}).get("function")
             for step in steps_in(definition["workflow"])
+            if step["id"]
+            != "result"  # The engine or Python copies the value, depending on its type.
         }
 
     assert (

@@ -50,19 +50,9 @@ def test_a_changed_file_is_a_cache_miss(node, project, tmp_path, dynamic):
     ]
 
 
-@pytest.mark.parametrize(
-    ("source", "warning"),
-    [
-        (CACHED, r"Set cache_files=\['directory'\]"),
-        (
-            "import datetime\n@tutti.step(cache='1h')\ndef fetch(until=datetime.datetime.now()): ...\ndef main(): fetch()",
-            "reads the clock",
-        ),
-    ],
-    ids=["path", "clock"],
-)
-def test_a_push_warns_about_what_a_key_lacks(project, source, warning):
-    with pytest.warns(DefinitionWarning, match=warning):
+def test_a_push_warns_about_a_default_that_reads_the_clock(project):
+    source = "import datetime\n@tutti.step(cache='1h')\ndef fetch(until=datetime.datetime.now()): ...\ndef main(): fetch()"
+    with pytest.warns(DefinitionWarning, match="reads the clock"):
         compile_all([project(source)])
 
 

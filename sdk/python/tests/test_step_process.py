@@ -77,9 +77,7 @@ def test_own_logging_child_processes_and_files_that_are_left_behind(node):
     run = node.start(step_process.scripts)
     assert run.result(PATIENCE) == -15
     assert run.logs("configure", "stderr") == "own shown\n"
-    assert run.logs("save", "stderr").startswith(
-        "warning: the step leaves articles.csv, kept/b.csv in its working directory"
-    )
+    assert run.logs("save", "stderr").startswith("warning: later steps do not get .config/x,")
 
 
 @pytest.mark.parametrize("sandbox", [False, True])

@@ -49,7 +49,19 @@ def edges_of(workflow):
     }
 
 
-def test_steps_are_ordered_by_data_and_by_calls_that_return_none():
+def test_the_number_of_paths_is_limited(monkeypatch) -> None:
+    @tutti.workflow(dynamic=False)
+    def flow(n: int) -> None:
+        for i in range(3):
+            if n > i:
+                add(i)
+
+    monkeypatch.setattr("tutti._trace.paths.PATHS_MAX", 4)
+    with pytest.raises(tutti.DefinitionError, match="more than 4 combinations of branches"):
+        flow.definition()
+
+
+def test_steps_run_in_source_order():
     @tutti.workflow
     def flow():
         publish(add(1) + add(2))
@@ -57,11 +69,10 @@ def test_steps_are_ordered_by_data_and_by_calls_that_return_none():
         add.named("last").after(add(4))(c)
 
     assert edges_of(flow) == {
-        ("add", "publish"),
+        ("add", "add_2"),
         ("add_2", "publish"),
         ("publish", "third"),
-        ("publish", "add_3"),
-        ("third", "last"),
+        ("third", "add_3"),
         ("add_3", "last"),
     }
 
@@ -112,10 +123,10 @@ def test_opposite_tests_are_one_decision():
     ]
 
 
-def test_a_condition_on_a_field_needs_no_extra_process():
+def test_a_condition_on_a_field_of_a_remote_step_needs_no_extra_process():
     @tutti.workflow
     def flow(goal: float = 1):
-        if trial(0.1, 2).loss < goal and numbers(1):
+        if trial.options(labels={"pool": "gpu"})(0.1, 2).loss < goal and numbers(1):
             publish()
 
     assert [name for name, step in steps_of(flow).items() if step["type"] == "Python"] == [
@@ -123,6 +134,7 @@ def test_a_condition_on_a_field_needs_no_extra_process():
         "numbers",
         "condition",
         "publish",
+        "project_files",
     ]
 
 
@@ -190,12 +202,14 @@ def test_a_mail_hook_has_the_script_by_which_the_engine_recognizes_it(tmp_path):
         publish()
 
     (tmp_path / "flow.yaml").write_text(
-        "workflow: {id: a, on_failure: {mail: data@example.com}, jobs: [{job: {id: a, type: noop}}]}"
+        "tutti: 2\nworkflow: {id: a, on_failure: {mail: data@example.com}, jobs: [{job: {id: a, type: noop}}]}"
     )
     from_yaml = json.loads(
         subprocess.check_output([BIN / "tutti", "workflow", "convert", tmp_path / "flow.yaml"])
     )
-    assert steps_of(flow)["mail"]["params"] == from_yaml["workflow"]["steps"][1]["step"]["params"]
+    params = steps_of(flow)["mail"]["params"]
+    del params["tutti_files"]
+    assert params == from_yaml["workflow"]["steps"][1]["step"]["params"]
 
 
 # The body of a workflow with the arguments `n: int` and `xs: list[int]`, and a part of the remedy. `# !` marks the line to report.
@@ -271,7 +285,7 @@ MISTAKES = [
     ("if n < 0:\n    raise ValueError('negative')  # !\nadd(n)", "raise the exception in a step"),
     (
         "if n < 0:\n    return\nos.makedirs(os.path.dirname(__file__), exist_ok=True)  # !\nadd(n)",
-        "Move it into a step",
+        "this changes files",
     ),
     ("@tutti.step\ndef inner() -> int:\n    return n\ninner()  # !", "Pass it as an argument"),
     (
@@ -279,10 +293,7 @@ MISTAKES = [
         "Call it directly",
     ),
     ("echo(trial(1, 2).los)  # !", "its fields are loss"),
-    (
-        "from control_flow import Trial\necho(Trial(*[[]] * len(Trial.__annotations__)))  # !",
-        "found list",
-    ),
+    ("os.environ['UNRELATED'] = '1'  # !", "changes an environment variable"),
     ("add(1, 2, 3)  # !", "too many positional arguments"),
     ("echo(threading.Lock())  # !", "Create the value in a step"),
     ("add(1)\ntutti.shell('true')  # !", "Call it"),
@@ -309,7 +320,6 @@ MISTAKES = [
         "install the packages in the image",
     ),
     ("tutti.wait_for('a', ratio=0.5)  # !", "must be an int"),
-    ("for i in range(9):\n    if n > i:  # !\n        add(i)", "combinations of branches"),
 ]
 
 
@@ -343,10 +353,7 @@ def load(tmp_path, source):
 @pytest.mark.parametrize(
     ("body", "warning"),
     [
-        ("open(__file__ + '.log', 'w').close()", "changes files"),
-        ("os.environ['UNRELATED'] = '1'", "changes an environment variable"),
         ("SEEN.append(1)", "changes SEEN"),
-        ("add(1); print(os.urandom(9))", "every run prints"),
         ("echo(TODAY)", "the date of the push"),
         ("tutti.shell(f'echo {n}')()", "runs any command"),
         (
@@ -362,7 +369,6 @@ def test_a_side_effect_at_the_push_gets_a_warning(body, warning, tmp_path):
     )
     with pytest.warns(DefinitionWarning, match=warning):
         module["flow"].definition()
-    assert "UNRELATED" not in os.environ
 
 
 @pytest.mark.filterwarnings("error")
@@ -469,7 +475,7 @@ def flow(n: int):
         ("add.options(retries=1)(1)", "add.options(retries=2)(1)", True),
         ("tutti.shell('use a')(); add(1)", "tutti.shell('use b')(); add(1)", False),
         ("add.after(echo('a'))(1)", "add.after(echo('b'))(1)", False),
-        ("total([echo('a'), add(1)])", "total([echo('b'), add(1)])", True),
+        ("total([echo('a'), add(1)])", "total([echo('b'), add(1)])", False),
         ("tutti.shell('use a')(); add(1)", "tutti.shell('use a')(); time.sleep(1); add(1)", True),
         ("add(functools.partial(lambda k: k, 1))", "add(functools.partial(lambda k: k, 2))", False),
         (

@@ -249,17 +249,12 @@ def test_arrays_and_directories(tmp_path):
         (pathlib.Path("/nonexistent"), pathlib.Path, "use str"),
     ],
 )
-def test_a_result_that_does_not_fit_its_annotation_fails_in_a_plain_call_too(
+def test_a_result_that_does_not_fit_its_annotation_fails_in_a_worker(
     value, annotation, advice, monkeypatch
 ):
     monkeypatch.delitem(__import__("sys").modules, "cloudpickle", raising=False)
-
-    def produce():
-        return value
-
-    produce.__annotations__["return"] = annotation
     with pytest.raises(errors.EncodingError) as raised:
-        tutti.step(produce)()
+        to_outputs(value, schema_of_type(annotation), Codec(BlobStore()), inline=False)
     assert advice in str(raised.value)
 
 

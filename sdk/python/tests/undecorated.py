@@ -42,7 +42,7 @@ def step(function=None, **_):
     return function
 
 
-def workflow(**_):
+def workflow(function=None, **_):
     def run(function, args, arguments):
         futures.clear()
         result = function(*args, **arguments)
@@ -50,7 +50,10 @@ def workflow(**_):
             future.result()
         return result
 
-    return lambda function: lambda *args, **arguments: run(function, args, arguments)
+    def decorate(function):
+        return lambda *args, **arguments: run(function, args, arguments)
+
+    return decorate(function) if function else decorate
 
 
 each = iter

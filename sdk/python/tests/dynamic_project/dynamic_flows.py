@@ -618,24 +618,6 @@ def output_directory(directory):
         work(Path("out"), "load")
 
 
-@tutti.step
-def export(path: Path, returns: bool):
-    path.write_text("rows")
-    Path("scratch").touch()
-    return path if returns else None
-
-
-@case
-def output_file(directory):
-    assert export(Path("rows"), True).read_text() == "rows"
-    export(Path("lost"), False)
-
-
-@case
-def current_directory(directory):
-    work(Path(), "load")
-
-
 @case
 def precision(directory):
     with decimal.localcontext() as context:
@@ -730,17 +712,6 @@ def staging(directory):
         work(directory, "load")
     finally:
         work(directory, "drop")
-
-
-@case
-def staging_with_flag(directory):
-    work(directory, "extract")
-    tutti.savepoint()
-    work(directory, "create")
-    has_failed = work.submit(directory, "load").exception() is not None
-    work(directory, "drop")
-    if has_failed:
-        raise RuntimeError("the load has failed")
 
 
 @tutti.step(cache="1h")

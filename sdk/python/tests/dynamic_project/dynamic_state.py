@@ -203,7 +203,7 @@ def scratch_files():
     return index(download("a")), download("b").read_text()
 
 
-@warns("leaves scratch.index")
+@agrees
 def file_next_to_argument():
     index(path := download("a"))
     return has_index(path)
@@ -215,7 +215,7 @@ def epoch(name="weights"):
     return Path(name).write_text(weights + "+")
 
 
-@warns("result: the step leaves weights")
+@agrees
 def file_of_function():
     Path("weights").write_text("+")
     return epoch()

@@ -41,9 +41,9 @@ def read(model: Path) -> str:
 
 
 @tutti.workflow
-def training(name: Path = "model.txt") -> tuple[Trained, str, str]:
+def training(name: Path = "model.txt") -> tuple[int, str, str]:
     trained = train(name)
-    return (trained.model, trained.count + 1), read(trained.model), show(name)
+    return trained.count + 1, read(trained.model), show(name)
 
 
 @tutti.worker("loose_types")

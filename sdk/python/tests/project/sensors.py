@@ -57,8 +57,8 @@ def choose(mode: str) -> int:
 @tutti.workflow
 def skipping(mode: str) -> None:
     calls = choose(mode)
-    sensor.named("left")(calls)
     sensor.named("right")(calls)
+    sensor.named("left")(calls)
 
 
 @tutti.step

@@ -59,7 +59,7 @@ class Context:
         return (direct_call.get() or self._call)[1]
 
     def skip_downstream(self, *step_ids: str) -> None:
-        """Skips the steps with these IDs if this call succeeds. In a plain call of a workflow, they still run."""
+        """Skips the steps with these IDs if this call succeeds, and with them the calls that follow them. In a plain call, they still run."""
         self._skipped_steps += step_ids
 
     def mask(self, value: str) -> None:

@@ -46,10 +46,10 @@ def sleep(duration: float | dt.timedelta) -> None:
 
 
 def savepoint() -> None:
-    """Makes a restart of a dynamic workflow keep the calls so far.
+    """Limits what a restart of a dynamic workflow repeats inside a `try` with `finally`, or a `with`.
 
-    A cleanup, such as a call in `finally`, may have undone earlier calls, so a restart repeats
-    them. It does not repeat the calls before a savepoint.
+    If all its calls have succeeded and the restart adds one, the cleanup may have undone the others,
+    so the restart repeats them. It does not repeat those before a savepoint.
     """
     if run := dynamic_run():
         run.savepoint()

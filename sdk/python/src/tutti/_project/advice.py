@@ -36,8 +36,9 @@ from tutti._compile.frozen_values import LEAKED_CHARS_MIN
 from tutti._compile.plan import plan_text
 from tutti._project.archive import entry_name
 from tutti._project.env_file import parse_env_file
-from tutti._project.layout import has_project_file, repository_ancestors
+from tutti._project.layout import repository_ancestors
 from tutti._project.lock import script_metadata
+from tutti._project.project_file import has_project_file
 from tutti._project.settings import source_file
 from tutti._project.surroundings import has_files
 from tutti._project.text_files import read_text

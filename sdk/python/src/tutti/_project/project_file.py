@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import pathlib
 import re
 from typing import NamedTuple
@@ -16,6 +17,20 @@ class ProjectSettings(NamedTuple):
     path: str
     name: str
     edition: int | str | None
+
+
+def has_project_file(directory: str) -> bool:
+    """Whether the directory has a tutti.yaml that starts with `project:`. A workflow can also have
+    that file name.
+    """
+    if not os.path.isfile(path := pathlib.Path(directory, "tutti.yaml")):
+        return False
+    content = "\n".join(
+        line.partition("#")[0]
+        for line in path.read_text("utf-8-sig", "replace").splitlines()
+        if not line.startswith("%")
+    )
+    return re.match(r"""[-\s{"']*project["'\s]*:""", content) is not None
 
 
 def read_project(path: pathlib.Path) -> ProjectSettings:

@@ -18,7 +18,8 @@ from typing import Any
 
 from tutti._api.workflow import DeclaredWorkflow
 from tutti._project.env_file import parse_env_file
-from tutti._project.layout import find_project, has_project_file, repository_ancestors
+from tutti._project.layout import find_project, repository_ancestors
+from tutti._project.project_file import has_project_file
 from tutti._project.settings import source_file
 from tutti._project.text_files import read_text
 from tutti._project.workspace import parse_toml

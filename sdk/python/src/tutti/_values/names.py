@@ -42,7 +42,7 @@ def _is_package(directory: str) -> bool:
         if re.search(rb"\btool\.tutti[] .]", re.sub(rb"#.*", b"", file.read())):
             return False
     if os.path.isfile(os.path.join(directory, "tutti.yaml")):
-        from tutti._project.layout import has_project_file
+        from tutti._project.project_file import has_project_file
 
         return not has_project_file(directory)
     return True
