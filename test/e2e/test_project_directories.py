@@ -23,7 +23,7 @@ def count(start: str) -> str:
         file.write("x")
     Path("metrics.json").write_text(f'{{"at": {os.getpid()}}}')
     return start + Path("count").read_text()
-@tutti.workflow(id="shop.count", edition=2)
+@tutti.workflow(id="shop.count")
 def main():
     return count(START)
 """
@@ -53,7 +53,7 @@ def code(tmp_path: pathlib.Path) -> pathlib.Path:
 @pytest.fixture
 def dev(code: pathlib.Path, tmp_path: pathlib.Path) -> Iterator[DevServer]:
     (code / ".gitignore").write_text("*.txt")
-    server = DevServer(code, tmp_path, "--port", "0", "--in-place", TUTTI_PYTHON=sys.executable)
+    server = DevServer(code, tmp_path, "--port", "0", TUTTI_PYTHON=sys.executable)
     yield server
     server.stop()
 
@@ -65,7 +65,6 @@ def test_dev_pushes_for_the_data_that_imports_read_and_for_no_other(code, dev):
     assert (code.parent / "pushed-by").read_text() == pusher
     (code / "start.txt").write_text("b")
     assert '"bxxx"' in dev.tutti("run", "shop.count")
-    assert "--no-in-place" in dev.tutti("run", "flow.py", "--no-in-place", code=2)
 
 
 def test_a_restart_runs_the_saved_code(code, dev):
@@ -89,14 +88,18 @@ def test_shell_steps_share_the_directory_but_declared_files_stay_apart(code, dev
 @pytest.mark.parametrize(
     ("files", "flags", "is_in_place"),
     [
-        ({}, ["--in-place"], True),
-        ({"tutti.yaml": "project: {name: shop, in_place: true}"}, [], True),
-        ({"tutti.yaml": "project: {name: shop, in_place: true}"}, ["--no-in-place"], False),
-        ({"pyproject.toml": "[tool.tutti]\nin_place = true  # here"}, [], True),
-        ({"pyproject.toml": "[tool.other]\nin_place = true"}, [], False),
+        ({}, [], True),
+        ({}, ["--no-in-place"], False),
+        ({"tutti.yaml": "project: {name: shop}"}, [], True),
+        ({"tutti.yaml": "project: {name: shop, in_place: false}"}, [], False),
+        ({"tutti.yaml": "project: {name: shop, in_place: false}"}, ["--in-place"], True),
+        ({"pyproject.toml": "[tool.tutti]\nin_place = false  # here"}, [], False),
+        ({"pyproject.toml": "[tool.other]\nin_place = false"}, [], True),
     ],
 )
-def test_the_flag_or_the_project_selects_it(code, tmp_path, files, flags, is_in_place):
+def test_a_local_run_is_in_place_unless_the_flag_or_the_project_says_otherwise(
+    code, tmp_path, files, flags, is_in_place
+):
     for name, text in (files | {"a.yaml": shell_workflow("shop.a", "touch seen")}).items():
         (code / name).write_text(text)
     command = [BIN / "tutti", "run", "a.yaml", "--data", tmp_path / "data", *flags]
@@ -110,7 +113,7 @@ def test_a_server_keeps_files_only_by_its_own_option(start_node, code, monkeypat
     monkeypatch.setenv("TUTTI_PYTHON", sys.executable)
     monkeypatch.setenv("PYTHONPATH", str(pathlib.Path(__file__).parents[2] / "sdk/python/src"))
     node = start_node("--shards", 1, "--keep-project-files", "shop" if is_kept else "other")
-    (code / "tutti.yaml").write_text("project:\n  in_place: true\n  name: shop\n")
+    (code / "tutti.yaml").write_text("project: {name: shop}")
     (code / "count").write_text("-")
     results = []
     for start in "aab":
@@ -128,6 +131,32 @@ def test_a_server_keeps_files_only_by_its_own_option(start_node, code, monkeypat
         "only for a server that tutti starts"
         in node.tutti("run", "flow.py", "--in-place", code=2).stderr
     )
+
+
+def test_a_push_does_not_replace_a_kept_file_that_steps_have_changed(start_node, tmp_path):
+    node = start_node("--shards", 1, "--keep-project-files", "shop")
+    history = node.data / "projects/shop/files/history.csv"
+    step = "{id: add, type: shell, script: echo run >> history.csv}"
+    workflow = f"tutti: 2\nworkflow: {{id: shop.a, bundle: ., jobs: [job: {step}]}}"
+
+    def deploy(files):
+        for name, text in files.items():
+            (tmp_path / name).write_text(text)
+        node.tutti("push", tmp_path)
+
+    deploy({"tutti.yaml": "project: {name: shop}", "a.yaml": workflow, "history.csv": "header\n"})
+    node.tutti("run", "shop.a")
+    deploy({"history.csv": "laptop\n"})
+    done = node.tutti("run", "shop.a", "-o", "text", code=1)
+    assert "have changed history.csv, so the step did not start" in done.stdout + done.stderr
+    assert history.read_text() == "header\nrun\n"
+    deploy({".tuttiignore": "history.csv"})
+    node.tutti("run", "shop.a")
+    assert history.read_text() == "header\nrun\nrun\n"
+    history.rename(node.folder / "saved.csv")
+    node.tutti("restart", "shop.a", 2)
+    assert "SUCCEEDED" in node.tutti("run", "watch", "shop.a", 2).stdout
+    assert history.read_text() == "laptop\nrun\n"
 
 
 def test_a_cluster_rejects_the_option(tmp_path):

@@ -8,10 +8,12 @@
 #include "runtime/model/projects/project.hpp"
 
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
@@ -55,10 +57,47 @@ status write_kept_file(const std::string& root, const std::filesystem::path& nam
   return unit{};
 }
 
-/// `pushed` has a copy of each file as it was last pushed.
-status copy_changed_files(const std::string& bundle, const std::string& directory,
-                          const std::string& pushed, const optional_sandbox& sandbox) {
+/// Whether `name` is a regular file with exactly this content.
+bool has_kept_content(int root, const std::string& name, std::string_view content) {
+  const auto file = open_beneath(root, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+  struct stat info = {};
+  if (!file || ::fstat(file.get(), &info) != 0 || !S_ISREG(info.st_mode))
+    return false;
+  std::array<char, 16'384> piece{};
+  for (;;) {
+    const auto size = ::read(file.get(), piece.data(), piece.size());
+    if (size <= 0)
+      return size == 0 && content.empty();
+    if (!content.starts_with(std::string_view{piece.data(), static_cast<std::size_t>(size)}))
+      return false;
+    content.remove_prefix(static_cast<std::size_t>(size));
+  }
+}
+
+error kept_files_conflict(const std::string& directory, std::vector<std::string> names) {
+  constexpr std::size_t named_max = 20;
+  std::ranges::sort(names);
+  if (names.size() > named_max) {
+    names.resize(named_max);
+    names.emplace_back("...");
+  }
+  return {ec::precondition_failed,
+          fmt::format("Both a push and the project's steps have changed {}, so the step did not "
+                      "start. To keep the server's file, add its name to .tuttiignore and deploy "
+                      "again. To use the pushed file, move the server's file out of {} and restart "
+                      "the run",
+                      fmt::join(names, ", "), directory)};
+}
+
+/// The files of the bundle that differ from those in `pushed`, which has a copy of each file as it
+/// was last pushed. Fails if writing one would replace content that no push has written.
+result<std::vector<std::string>> files_to_update(const std::string& bundle,
+                                                 const std::string& directory,
+                                                 const std::string& pushed) {
   namespace fs = std::filesystem;
+  const auto kept = TUTTI_TRY(open_directory(directory));
+  std::vector<std::string> names;
+  std::vector<std::string> conflicts;
   std::error_code failure;
   for (fs::recursive_directory_iterator entry{bundle, failure};
        !failure && entry != fs::recursive_directory_iterator{}; entry.increment(failure)) {
@@ -69,16 +108,34 @@ status copy_changed_files(const std::string& bundle, const std::string& director
     if (!entry->is_regular_file(unknown))
       continue;
     const auto content = TUTTI_TRY(read_small_file(entry->path(), bundle_unpacked_max_bytes));
-    if (const auto before = read_small_file(pushed / name, content.size());
-        before && *before == content)
+    const auto before = read_small_file(pushed / name, bundle_unpacked_max_bytes);
+    if (before && *before == content)
       continue;
-    const auto is_program = (entry->status(unknown).permissions() & fs::perms::owner_exec)
-                            != fs::perms::none;
-    TUTTI_TRY(write_kept_file(directory, name, content, is_program ? 0755 : 0644, sandbox));
-    TUTTI_TRY(write_kept_file(pushed, name, content, 0600, {}));
+    const auto is_absent = !open_beneath(kept.get(), name, O_PATH | O_NOFOLLOW) && errno == ENOENT;
+    const auto loses_nothing = is_absent || (before && has_kept_content(kept.get(), name, *before))
+                               || has_kept_content(kept.get(), name, content);
+    (loses_nothing ? names : conflicts).push_back(name);
   }
   if (failure)
     return worker::io_error("Cannot copy the bundle into " + directory, failure.value());
+  if (!conflicts.empty())
+    return kept_files_conflict(directory, std::move(conflicts));
+  return names;
+}
+
+status copy_changed_files(const std::filesystem::path& bundle, const std::string& directory,
+                          const std::string& pushed, const optional_sandbox& sandbox) {
+  namespace fs = std::filesystem;
+  const auto names = TUTTI_TRY(files_to_update(bundle, directory, pushed));
+  for (const auto& name : names) {
+    const auto content = TUTTI_TRY(read_small_file(bundle / name, bundle_unpacked_max_bytes));
+    std::error_code unknown;
+    const auto is_program
+      = (fs::status(bundle / name, unknown).permissions() & fs::perms::owner_exec)
+        != fs::perms::none;
+    TUTTI_TRY(write_kept_file(directory, name, content, is_program ? 0755 : 0644, sandbox));
+    TUTTI_TRY(write_kept_file(pushed, name, content, 0600, {}));
+  }
   return unit{};
 }
 

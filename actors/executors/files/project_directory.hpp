@@ -40,7 +40,8 @@ void add_user_variables(const project_directory_options& options, worker::job_sp
 
 /// Creates a kept directory, and writes the bundle's files into it. A file is written only if it
 /// differs from the last one that was pushed under its name, so the changes of steps survive a push
-/// that leaves it alone. Nothing is deleted.
+/// that leaves it alone. If steps have also changed such a file, it fails with precondition_failed
+/// and writes nothing. Nothing is deleted.
 status update_kept_directory(const std::string& directory, const std::string& bundle,
                              const std::optional<worker::sandbox_plan>& sandbox);
 
