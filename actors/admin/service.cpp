@@ -17,6 +17,7 @@
 #include "actors/api/sinks/routes.hpp"
 #include "actors/api/sources/routes.hpp"
 #include "actors/cluster/reads/batched_view.hpp"
+#include "actors/executors/process/step_files.hpp"
 #include "actors/executors/scheduler/process_language.hpp"
 #include "actors/executors/workers/job_broker.hpp"
 #include "actors/http/request_cost.hpp"
@@ -51,6 +52,8 @@
 #include "storage/rocks/rocks_store.hpp"
 
 #include <boost/json.hpp>
+
+#include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
@@ -403,12 +406,23 @@ private:
             config::join_options_of(member, directory).notes};
   }
 
+  /// Whether the server is set up for others than the account that runs it.
+  bool is_shared() const {
+    return node_->login_required() || node_->cluster() != nullptr || !login_.is_on_loopback()
+           || !options_.executor_listen.empty() || !options_.service_listen.empty()
+           || !options_.public_url.empty() || !options_.http_allowed_hosts.empty();
+  }
+
   boost::json::object node_status() const override {
     auto fields = actors::node_status(*node_, options_.data, address(), started_);
     if (!options_.keep_project_files.empty())
       fields["keep_project_files"] = options_.keep_project_files;
     if (options_.local_server)
       fields["local_server"] = true;
+    // A client cannot tell a tunnel from loopback, so it compares this with its own values.
+    static const auto boot_id = worker::read_boot_id();
+    if (!boot_id.empty() && !is_shared())
+      fields["private_to"] = std::to_string(::geteuid()) + "@" + boot_id;
     return fields;
   }
 

@@ -1,6 +1,5 @@
 #include "tools/ctl/definition_file.hpp"
 
-#include "tools/ctl/dev/in_place.hpp"
 #include "actors/api/api_parts.hpp"
 #include "actors/api/workflows/definition_advice.hpp"
 #include "actors/api/workflows/yaml_definition.hpp"
@@ -10,13 +9,13 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/dsl/document.hpp"
 #include "runtime/dsl/dsl.hpp"
-#include "runtime/dsl/edition.hpp"
 #include "runtime/dsl/json_forms/expansion.hpp"
 #include "runtime/dsl/project_file.hpp"
 #include "runtime/dsl/script_files.hpp"
 #include "runtime/model/json.hpp"
 #include "tools/ctl/invocation.hpp"
 #include "tools/ctl/python_export.hpp"
+#include "tools/ctl/untracked_files.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -67,9 +66,7 @@ result<model::workflow_create_request> read(const definition_file& file,
   auto request = model::parse_text(file.text);
   if (!request)
     return request.error();
-  if (const auto expanded = dsl::expand_short_forms(*request, hints, templates); !expanded)
-    return expanded.error();
-  return model::from_json<model::workflow_create_request>(*request);
+  return dsl::read_json_workflow(*std::move(request), hints, templates);
 }
 
 /// Reads one byte more than a document may have, at most.
@@ -87,10 +84,10 @@ result<std::string> read_script(const std::filesystem::path& name) {
 }
 
 /// @param directory the path as the definition has it
-result<code_bundle> pack_code_bundle(const std::filesystem::path& path,
+result<code_bundle> pack_code_bundle(const invocation& call, const std::filesystem::path& root,
                                      const std::string& directory,
-                                     files::settings_directories settings) {
-  auto packed = files::pack_bundle(path, settings, !config::process_environment()(in_place_variable).value_or("").empty());
+                                     const std::set<std::string>& named) {
+  auto packed = files::pack_bundle(root, bundle_target_of(call), named);
   if (!packed)
     return packed.error();
   auto summary = "bundle " + directory + ": "
@@ -102,34 +99,41 @@ result<code_bundle> pack_code_bundle(const std::filesystem::path& path,
     summary.append(name).append(&name == &packed->left_out.back()
                                   ? ". To include one, add the line !NAME to .tuttiignore"
                                   : ", ");
-  if (!packed->reported.empty())
-    summary += "; warning: packed although they may hold credentials: ";
-  for (const auto& name : packed->reported)
-    summary.append(name).append(&name == &packed->reported.back()
-                                  ? ". Add NAME to .tuttiignore, or !NAME to keep one"
-                                  : ", ");
-  return code_bundle{packed->sha256, std::make_shared<const std::string>(std::move(packed->bytes)),
-                     std::move(summary), packed->has_settings};
+  return code_bundle{.sha256 = packed->sha256,
+                     .bytes = std::make_shared<const std::string>(std::move(packed->bytes)),
+                     .summary = std::move(summary),
+                     .root = root.native(),
+                     .untracked = std::move(packed->untracked),
+                     .undecided = std::move(packed->undecided)};
 }
 
 /// Packs a directory, which is relative to the file. @returns the digest
-result<std::string> add_bundle(definition_file& file, const std::string& directory,
-                               bundle_cache& bundles) {
+result<std::string> add_bundle(const invocation& call, definition_file& file,
+                               const std::string& directory, bundle_cache& bundles) {
   const auto path = std::filesystem::path{file.name}.parent_path() / directory;
   std::error_code missing;
-  const auto key = std::filesystem::canonical(path, missing);
-  auto& bundle = bundles[key];
-  if (!bundle.bytes)
-    bundle = TUTTI_TRY(pack_code_bundle(path, directory, files::settings_directories::left_out));
-  if (!bundle.has_settings || dsl::declared_edition(file.text))
-    return file.bundles.emplace_back(bundle).sha256;
-  // Release 0.3.0 packed these directories. In 0.4.0, their links or size could not fail a push.
-  auto& complete = bundles[key / "."];
-  if (!complete.bytes) {
-    const auto packed = pack_code_bundle(path, directory, files::settings_directories::packed);
-    complete = packed ? *packed : bundle;
-  }
-  return file.bundles.emplace_back(complete).sha256;
+  const auto root = std::filesystem::canonical(path, missing);
+  if (missing)
+    return error{ec::not_found, "there is no directory " + path.string()};
+  auto* bundle = &bundles[root.native()];
+  if (!bundle->bytes)
+    *bundle = TUTTI_TRY(pack_code_bundle(call, root, directory, {}));
+  std::set<std::string> named;
+  if (!bundle->untracked.empty() || !bundle->undecided.empty())
+    named = named_files(file.text, std::filesystem::current_path(missing) / file.name, root);
+  // Only a definition that names an untracked file needs a bundle of its own.
+  auto key = root.native();
+  for (const auto& name : bundle->untracked)
+    if (named.contains(name))
+      key.append(1, '\0').append(name);
+  bundle = &bundles[key];
+  if (!bundle->bytes)
+    *bundle = TUTTI_TRY(pack_code_bundle(call, root, directory, named));
+  if (!bundle->untracked.empty() && !std::exchange(bundle->is_untracked_reported, true))
+    call.err() << "tutti: bundle "
+               << one_line(directory + ": " + untracked_notice(bundle->untracked)) << "\n";
+  file.bundles.emplace_back(*bundle).named = std::move(named);
+  return bundle->sha256;
 }
 
 bool is_definition_name(std::string_view name) {
@@ -199,18 +203,18 @@ result<definition_file> read_definition_text(const std::string& name) {
   return file;
 }
 
-result<definition_file> read_definition(const std::string& name) {
+result<definition_file> read_definition(const invocation& call, const std::string& name) {
   auto file = read_definition_text(name);
   if (!file)
     return file;
   if (name.ends_with(dsl::project_file_name) && dsl::has_root_key(file->text, "project"))
     return bad_request("'" + name + "' is a project file; name its directory instead");
   bundle_cache bundles;
-  complete_definition(*file, bundles);
+  complete_definition(call, *file, bundles);
   return file;
 }
 
-void complete_definition(definition_file& file, bundle_cache& bundles) {
+void complete_definition(const invocation& call, definition_file& file, bundle_cache& bundles) {
   // Parsing would be most of the time that the push of a large project takes.
   const auto mentions = [&](const char* key) { return file.text.find(key) != std::string::npos; };
   if (file.json || !(mentions("file") || mentions("bundle")))
@@ -222,7 +226,7 @@ void complete_definition(definition_file& file, bundle_cache& bundles) {
   });
   if (whole)
     whole = dsl::resolve_bundles(*whole, [&](const std::string& directory) {
-      return add_bundle(file, directory, bundles);
+      return add_bundle(call, file, directory, bundles);
     });
   if (!whole)
     file.incomplete = whole.error();

@@ -10,11 +10,14 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace tutti::ctl {
+
+struct invocation;
 
 /// An archive of code, which is uploaded to the workflow before its definition is pushed.
 struct code_bundle {
@@ -22,7 +25,14 @@ struct code_bundle {
   std::shared_ptr<const std::string> bytes{};
   /// What was packed and what was left out; may be empty.
   std::string summary{};
-  bool has_settings = false; ///< as in `files::packed_bundle`
+  /// The absolute path of the directory. The names below are relative to it.
+  std::string root{};
+  /// As in `files::packed_bundle`.
+  std::vector<std::string> untracked{};
+  std::vector<std::string> undecided{};
+  /// The files that the definition names, if any file is untracked or undecided.
+  std::set<std::string> named{};
+  bool is_untracked_reported = false;
 };
 
 /// Lets many definitions share a bundle that is packed or read once.
@@ -48,8 +58,8 @@ struct definition_file {
   std::vector<version_pin> pins{};
   /// The content of the file, if `text` has script files or bundles put in; else empty.
   std::string written{};
-  /// Only if it is traced and has edition 2: the warnings that the Python SDK has printed.
-  std::optional<std::vector<std::string>> strict_warnings{};
+  /// Only if it is traced: the warnings that the Python SDK has printed.
+  std::vector<std::string> strict_warnings{};
   /// The same Python file gives another definition for production.
   bool is_environment_specific = false;
 
@@ -71,13 +81,14 @@ struct definition_set {
 /// Reads a file, or standard input for `-`. JSON is what is named so, or begins with a brace.
 /// Scripts that YAML names are read from beside it, and become a part of the text.
 /// Directories that it names as `bundle` are packed, and replaced by their digests.
-result<definition_file> read_definition(const std::string& name);
+result<definition_file> read_definition(const invocation& call, const std::string& name);
 
 /// The same, but the text stays as it is written.
 result<definition_file> read_definition_text(const std::string& name);
 
-/// Puts the scripts and bundles into the text of a file.
-void complete_definition(definition_file& file, bundle_cache& bundles);
+/// Puts the scripts and bundles into the text of a file. Prints the files that a bundle lacks
+/// because Git does not track them.
+void complete_definition(const invocation& call, definition_file& file, bundle_cache& bundles);
 
 /// Whether the word names a file rather than a workflow on the server. A directory often has the
 /// name of its workflow, so it counts only if it is written as a path.

@@ -7,7 +7,6 @@
 #include <boost/json/value_to.hpp>
 
 #include <algorithm>
-#include <array>
 #include <span>
 
 // Classifies the files that a bundle should not contain: generated files, installed environments,
@@ -29,13 +28,10 @@ bundle_exclusions::bundle_exclusions() {
     generated_.add(pattern.as_string(), "/");
   for (const auto& pattern : lists.at("credentials").as_array())
     credentials_.add(pattern.as_string(), "/");
-  reported_ = credentials_;
-  for (const auto& pattern : lists.at("reported").as_array())
-    reported_.add(pattern.as_string(), "/");
-  logins_.add("*auth*\n*credential*\n*key*\n*passw*\n*secret*\n*token*\n**/.docker/config.json\n"
-              "argocd/\nconfigstore/\ndoctl/\ngcloud/\ngh/\ngit/\ngithub-copilot/\nglab-cli/\n"
-              "helm/\nhub\nop/\nopenstack/\npip/\nrclone/\nsnowflake/\nsops/\ntutti/\nuv/",
-              "/");
+  sensitive_ = credentials_;
+  for (const auto& pattern : lists.at("sensitive").as_array())
+    sensitive_.add(pattern.as_string(), "/");
+  settings_ = json::value_to<std::vector<std::string>>(lists.at("settings"));
   for (const auto& names : lists.at("installation_markers").as_array())
     installation_markers_.push_back(json::value_to<std::vector<std::string>>(names));
 }
@@ -61,22 +57,11 @@ bool bundle_exclusions::may_hold_credentials(const std::filesystem::path& path,
 
 bool bundle_exclusions::resembles_credentials(const std::filesystem::path& path,
                                               bool is_directory) const {
-  return reported_.ignores(lower(path.native()), is_directory) == true;
+  return sensitive_.ignores(lower(path.native()), is_directory) == true;
 }
 
-bool bundle_exclusions::may_be_login(const std::filesystem::path& path, bool is_directory) const {
-  return resembles_credentials(path, is_directory)
-         || logins_.ignores(lower(path.native()), is_directory) == true;
-}
-
-bool is_settings_directory(const std::filesystem::path& directory) {
-  const auto is_beside = [&](const char* name) {
-    std::error_code unreadable;
-    return std::filesystem::exists(directory.parent_path() / name, unreadable);
-  };
-  constexpr std::array home_markers{".bashrc", ".profile", ".ssh", ".zshrc"};
-  return (directory.filename() == ".config" || directory.filename() == ".docker")
-         && std::ranges::none_of(home_markers, is_beside);
+bool bundle_exclusions::is_setting(const std::filesystem::path& file) const {
+  return std::ranges::count(settings_, file.filename().native()) > 0;
 }
 
 } // namespace tutti::files

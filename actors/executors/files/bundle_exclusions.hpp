@@ -21,21 +21,18 @@ public:
 
   bool may_hold_credentials(const std::filesystem::path& path, bool is_directory) const;
 
-  /// Whether a file that is packed deserves a warning.
+  /// Whether the content of a packed file should not be displayed.
   bool resembles_credentials(const std::filesystem::path& path, bool is_directory) const;
 
-  /// For an entry below a settings directory: whether a tool may keep its login there.
-  bool may_be_login(const std::filesystem::path& path, bool is_directory) const;
+  /// A file that Tutti reads, such as `pyproject.toml`, and that need not be tracked.
+  bool is_setting(const std::filesystem::path& file) const;
 
 private:
-  ignore_rules logins_;
   ignore_rules generated_;
   ignore_rules credentials_;
-  ignore_rules reported_;
+  ignore_rules sensitive_;
+  std::vector<std::string> settings_;
   std::vector<std::vector<std::string>> installation_markers_;
 };
-
-/// `.config` or `.docker`, unless it is that of a home directory.
-bool is_settings_directory(const std::filesystem::path& directory);
 
 } // namespace tutti::files

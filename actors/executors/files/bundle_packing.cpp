@@ -4,6 +4,7 @@
 #include "actors/executors/files/bundle_archive.hpp"
 #include "actors/executors/files/bundle_exclusions.hpp"
 #include "actors/executors/files/file_system.hpp"
+#include "actors/executors/files/git_index.hpp"
 #include "actors/executors/files/ignore_rules.hpp"
 #include "actors/executors/files/project_directory.hpp"
 #include "runtime/base/relative_path.hpp"
@@ -16,8 +17,13 @@
 
 // Selects the files of a project directory, and packs them as a code bundle. `.tuttiignore` has the
 // last word. Without a rule there, a file is left out if Git ignores it, or if it is generated,
-// looks like a credential, or belongs to an installed environment. Everyone who can view the
-// workflow can download its bundle, so a forgotten `.env` or key must not be uploaded by default.
+// looks like a credential, or belongs to an installed environment.
+//
+// Everyone who can view the workflow can download its bundle, and no name tells whether a file is
+// a key. So a remaining file must also be tracked by Git, or named by `.tuttiignore` or the
+// definition. Where Git tracks nothing, the other files are packed but *undecided*, and the push
+// keeps them from a shared server. test/fixtures/packing.json has the cases for all packers.
+//
 // Omissions that no ignore file explains are returned, so that the user is told. Files are visited
 // in sorted order, which keeps the digest stable.
 namespace tutti::files {
@@ -29,13 +35,13 @@ namespace fs = std::filesystem;
 /// Lists the files of a bundle in a fixed order. Rules see absolute paths.
 class bundle_selection {
 public:
-  bundle_selection(fs::path root, settings_directories settings, bool is_in_place)
+  bundle_selection(fs::path root, bundle_target target, std::set<std::string> named)
     : root_(std::move(root)),
-      settings_(settings),
-      is_in_place_(is_in_place) {}
+      target_(target),
+      named_(std::move(named)) {}
 
-  /// The rules of the repository around the root apply too.
-  status read_outer_rules() {
+  /// Reads the index and the rules of the repository around the root.
+  status read_repository() {
     std::error_code failure;
     std::vector<fs::path> parents;
     auto top = root_;
@@ -44,15 +50,22 @@ public:
         return unit{};
       top = parents.emplace_back(top.parent_path());
     }
-    auto done = read_rules(git_, top, ".git/info/exclude");
-    for (auto parent = parents.rbegin(); done && parent != parents.rend(); ++parent)
-      done = read_rules(git_, *parent, ".gitignore");
-    return done;
+    if (target_ == bundle_target::any_server)
+      tracked_ = tracked_files(top);
+    const std::string prefix = root_ / "";
+    std::erase_if(tracked_, [&](const std::string& path) { return !path.starts_with(prefix); });
+    TUTTI_TRY(read_rules(git_, top, ".git/info/exclude"));
+    for (auto parent = parents.rbegin(); parent != parents.rend(); ++parent) {
+      TUTTI_TRY(read_rules(git_, *parent, ".gitignore"));
+      TUTTI_TRY(read_rules(naming_, *parent, ".tuttiignore"));
+    }
+    return unit{};
   }
 
   status visit(const fs::path& directory) {
     for (const auto& read :
-         {read_rules(git_, directory, ".gitignore"), read_rules(own_, directory, ".tuttiignore")})
+         {read_rules(git_, directory, ".gitignore"), read_rules(own_, directory, ".tuttiignore"),
+          read_rules(naming_, directory, ".tuttiignore")})
       TUTTI_TRY(read);
     std::error_code failure;
     std::vector<fs::path> children;
@@ -69,11 +82,10 @@ public:
   }
 
   result<packed_bundle> pack() {
-    if (is_in_place_) {
+    if (target_ == bundle_target::in_place) {
       entries_.push_back({in_place_bundle_file, root_.native() + '\0' + root_.native() + '\0'});
       entries_.push_back({".tutti/file-states", file_states_.finish()});
       left_out_.clear();
-      reported_.clear();
     }
     if (entries_.empty())
       return bad_request(
@@ -82,8 +94,8 @@ public:
     if (std::ssize(bytes) > model::bundle_max_bytes)
       return too_large(fmt::format("{} MiB compressed", model::bundle_max_bytes >> 20U), {});
     auto digest = blobs::sha256_hex(bytes);
-    return packed_bundle{std::move(bytes),     std::move(digest),    entries_.size(),
-                         std::move(left_out_), std::move(reported_), has_settings_};
+    return packed_bundle{std::move(bytes),     std::move(digest),     entries_.size(),
+                         std::move(left_out_), std::move(untracked_), std::move(undecided_)};
   }
 
 private:
@@ -106,23 +118,21 @@ private:
     // What Git ignores, and what is generated, is left out silently. Later omissions are reported.
     if (!chosen && (is_generated || git_.ignores(path.native(), is_directory) == true))
       return true;
-    // `.config` and `.docker` are packed only on request, and then without the logins inside them.
-    if (is_directory && is_settings_directory(path)) {
-      has_settings_ = true;
-      if (settings_ == settings_directories::packed) {
-        packed_settings_.push_back(name + "/");
-        return false;
-      }
-    }
-    const auto is_setting = std::ranges::any_of(packed_settings_, [&](const std::string& prefix) {
-      return name.starts_with(prefix);
-    });
     if (!is_generated && !exclusions_.may_hold_credentials(path, is_directory)
-        && !(is_setting && exclusions_.may_be_login(path, is_directory))
         && !(is_directory && exclusions_.is_installation(path)))
       return false;
     left_out_.push_back(name);
     return true;
+  }
+
+  bool is_named(const fs::path& file, const std::string& name) const {
+    if (named_.contains(name) || exclusions_.is_setting(file)
+        || naming_.ignores(file.native(), false) == false)
+      return true;
+    for (auto above = file.parent_path(); above.has_relative_path(); above = above.parent_path())
+      if (naming_.includes_by_name(above.native(), true))
+        return true;
+    return false;
   }
 
   status add(const fs::path& path) {
@@ -131,18 +141,21 @@ private:
     const std::string name = path.lexically_relative(root_);
     if (fs::is_other(info) || is_left_out(path, name, fs::is_directory(info)))
       return unit{};
+    if (target_ == bundle_target::any_server && !fs::is_directory(info)
+        && !tracked_.contains(path.native()) && !is_named(path, name)) {
+      if (!tracked_.empty()) {
+        untracked_.push_back(name);
+        return unit{};
+      }
+      undecided_.push_back(name);
+    }
     if (!normalize_relative_path(name))
       return bad_request(fmt::format("the path {:?} is too long or has a control character; rename "
                                      "it or add it to .tuttiignore",
                                      name));
-    // A file that is packed although it looks like a credential gets a warning, unless
-    // `.tuttiignore` names it.
-    if (exclusions_.resembles_credentials(path, fs::is_directory(info))
-        && !own_.includes_by_name(path.native(), fs::is_directory(info)))
-      reported_.push_back(name);
     if (fs::is_directory(info))
       return visit(path);
-    if (is_in_place_ && (!name.ends_with(".py") || fs::is_symlink(info))) {
+    if (target_ == bundle_target::in_place && (!name.ends_with(".py") || fs::is_symlink(info))) {
       file_states_.add(fmt::format("{:?} {} {}", name, fs::file_size(path, failure),
                                    fs::last_write_time(path, failure).time_since_epoch().count()));
       return unit{};
@@ -185,35 +198,36 @@ private:
   }
 
   fs::path root_;
-  settings_directories settings_;
-  bool is_in_place_;
+  bundle_target target_;
+  std::set<std::string> named_;
+  /// The absolute paths of the tracked files below the root.
+  std::set<std::string> tracked_;
   blobs::sha256_hasher file_states_;
-  bool has_settings_ = false;
-  /// The settings directories that are packed, each with a trailing slash.
-  std::vector<std::string> packed_settings_;
   /// The rules of `.gitignore` files, and in `own_` those of `.tuttiignore` files.
   ignore_rules git_;
   ignore_rules own_;
+  /// `own_` and the `.tuttiignore` files above the root, which can name files but exclude none.
+  ignore_rules naming_;
   bundle_exclusions exclusions_;
   std::vector<archive_entry> entries_;
   std::vector<std::string> left_out_;
-  std::vector<std::string> reported_;
+  std::vector<std::string> untracked_;
+  std::vector<std::string> undecided_;
   std::int64_t bytes_left_ = bundle_unpacked_max_bytes;
 };
 
 } // namespace
 
-result<packed_bundle> pack_bundle(const std::filesystem::path& directory,
-                                  settings_directories settings, bool is_in_place) {
+result<packed_bundle> pack_bundle(const std::filesystem::path& directory, bundle_target target,
+                                  const std::set<std::string>& named) {
   std::error_code failure;
   const auto root = fs::canonical(directory, failure);
   if (failure || !fs::is_directory(root, failure))
     return error{ec::not_found, fmt::format("there is no directory {}", directory.native())};
-  bundle_selection selection{root, settings, is_in_place};
-  auto selected = selection.read_outer_rules();
-  if (selected)
-    selected = selection.visit(root);
-  return selected ? selection.pack() : selected.error();
+  bundle_selection selection{root, target, named};
+  TUTTI_TRY(selection.read_repository());
+  TUTTI_TRY(selection.visit(root));
+  return selection.pack();
 }
 
 } // namespace tutti::files

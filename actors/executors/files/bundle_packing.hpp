@@ -3,7 +3,9 @@
 #include "runtime/base/error.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <filesystem>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -15,24 +17,28 @@ struct packed_bundle {
   std::size_t file_count = 0;
   /// Possible credentials and installations that no ignore file names.
   std::vector<std::string> left_out{};
-  /// Possible credentials that are packed, and that `.tuttiignore` does not name.
-  std::vector<std::string> reported{};
-  /// Whether `settings_directories` makes a difference.
-  bool has_settings = false;
+  /// The files that are left out only because they are neither tracked nor named.
+  std::vector<std::string> untracked{};
+  /// The files that are packed although they are not named, because Git tracks nothing in the
+  /// directory. They must not reach a shared server.
+  std::vector<std::string> undecided{};
 };
 
-/// What happens to `.config` and `.docker`. The logins of tools in them are always left out.
-enum class settings_directories : bool {
-  left_out,
-  packed
+/// The server that a bundle is for.
+enum class bundle_target : std::uint8_t {
+  any_server,
+  /// One that `tutti` has started for the directory. It also gets untracked files.
+  local_server,
+  /// A local server that runs steps in the directory. It gets only the Python files, the
+  /// directory's path, and a digest of the sizes and times of the other files.
+  in_place
 };
 
 /// Packs a project directory as a zip archive that depends only on the names, contents and
 /// executable bits of its files. Honors `.gitignore` and `.tuttiignore`. Fails with not_found if
-/// there is no such directory. A bundle for `in-place` has only the Python files, the directory's
-/// path, and a digest of the sizes and times of the other files.
-result<packed_bundle> pack_bundle(const std::filesystem::path& directory,
-                                  settings_directories settings = settings_directories::left_out,
-                                  bool is_in_place = false);
+/// there is no such directory.
+/// @param named the files that need not be tracked, relative to the directory
+result<packed_bundle> pack_bundle(const std::filesystem::path& directory, bundle_target target,
+                                  const std::set<std::string>& named = {});
 
 } // namespace tutti::files

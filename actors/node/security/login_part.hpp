@@ -32,6 +32,8 @@ public:
 
   void stop();
 
+  bool is_on_loopback() const { return loopback_; }
+
 private:
   bool loopback_ = false;
   login_history history_ = login_history::loopback;

@@ -7,6 +7,13 @@ import shutil
 
 import pytest
 from airflow_harness import HEADER, track, tutti, write
+from packing_cases import (
+    Packed,
+    check_packing,
+    each_packing_case,
+    rejected_names,
+    start_shared_node,
+)
 from tutti_airflow.errors import Rejected
 from tutti_airflow.push.bundle import Contents
 from tutti_airflow.push.folder import Folder
@@ -29,6 +36,35 @@ def packed(root):
     return {os.path.relpath(file, root) for file in bundle.files}, warnings
 
 
+@each_packing_case
+def test_a_dag_folder_follows_the_rule_of_all_packers(case, tmp_path):
+    def pack(root):
+        write(root, {"a.py": "def task():\n    import late", "late.py": ""})
+        bundle = Contents(Folder.around(root), [str(root / "a.py")], (), ()).pack(
+            "3.3", FolderSpec("dags", {}, "", {}), warnings := []
+        )
+        files = {os.path.relpath(file, root) for file in bundle.files}
+        assert {"a.py", "late.py"} <= files
+        return Packed(files, bundle.undecided, "\n".join(warnings))
+
+    check_packing(case, tmp_path, pack)
+
+
+def test_outside_git_a_shared_server_gets_only_the_named_files_of_airflows_directories(tmp_path):
+    source = f"{HEADER}with DAG('loose'): EmptyOperator(task_id='a')"
+    write(
+        root := tmp_path / "root", {"dags/a.py": source, "dags/a.sql": "", "include/key.json": ""}
+    )
+    node = start_shared_node(tmp_path)
+    try:
+        done = tutti(node, "push", root / "dags", code=None)
+        assert rejected_names(done) == ["dags/a.sql", "include/key.json"]
+        write(root, {".tuttiignore": "!dags/\nkey.json"})
+        tutti(node, "push", root / "dags")
+    finally:
+        node.stop()
+
+
 def test_the_bundle_has_the_repository_without_private_files(tmp_path):
     public = {
         "dags/a.py",
@@ -46,18 +82,20 @@ def test_the_bundle_has_the_repository_without_private_files(tmp_path):
     assert packed(tmp_path) == (public, [])
 
 
-def test_an_ignored_python_version_is_packed_if_git_tracks_it(tmp_path):
+def test_an_ignored_python_version_is_packed(tmp_path):
     files = dict.fromkeys(["dags/a.py", ".python-version", "dbt/.python-version"], "")
     write(tmp_path, files | {".gitignore": ".python-version"})
-    track(tmp_path, ".python-version")
-    assert packed(tmp_path) == ({"dags/a.py", ".python-version"}, [])
+    track(tmp_path, "dags", ".gitignore")
+    assert packed(tmp_path) == ({*files, ".gitignore"}, [])
 
 
 UNTRACKED = [
     "credentials.json",
+    "dags/token.txt",
     "data/customers.csv",
     "dbt/profiles.yml",
     "gha-creds-0a1b.json",
+    "include/key.json",
     "keys/shop-4f2a.json",
     "kubeconfig",
     "prod.tfstate",
@@ -67,10 +105,10 @@ OF_AIRFLOW = {"dags/a.py", "dags/a.sql", "plugins/b.py", "include/c", "config/d"
 
 
 @pytest.mark.parametrize("top", [".", ".."])
-def test_beside_airflows_directories_only_tracked_files_are_packed(tmp_path, top):
+def test_in_and_beside_airflows_directories_only_tracked_files_are_packed(tmp_path, top):
     write(root := tmp_path / "root", dict.fromkeys([*OF_AIRFLOW, *UNTRACKED, "dbt/a.sql"], ""))
     (root / "link").symlink_to("kubeconfig")
-    track(root / top, root / "dbt/a.sql", root / "link")
+    track(root / top, *(root / name for name in (*OF_AIRFLOW, "dbt/a.sql", "link")))
     files, [warning] = packed(root)
     assert files == {*OF_AIRFLOW, "dbt/a.sql"}
     assert f"Git does not track {', '.join(sorted([*UNTRACKED, 'link']))}, so" in warning
@@ -83,7 +121,7 @@ def test_without_a_checkout_only_tuttiignore_includes_other_files(tmp_path, mark
     write(tmp_path, {marker: "", "taxes.pdf": "", "dbt/models/a.sql": ""})
     files, [warning] = packed(tmp_path)
     assert files == {"dags/a.py"}
-    assert "is not in a Git checkout, so the bundle lacks dbt" in warning
+    assert f"Git tracks no file in {tmp_path}, so the bundle lacks dbt" in warning
     write(tmp_path, {".tuttiignore": "!dbt/"})
     files, [warning] = packed(tmp_path)
     assert files == {"dags/a.py", "dbt/models/a.sql"}
@@ -92,28 +130,19 @@ def test_without_a_checkout_only_tuttiignore_includes_other_files(tmp_path, mark
 
 def test_without_git_the_index_decides_and_without_both_nothing_is_tracked(tmp_path, monkeypatch):
     write(tmp_path, {"dags/a.py": "", "dbt/a.sql": "", "kubeconfig": ""})
-    track(tmp_path, "dbt")
+    track(tmp_path, "dags", "dbt")
     monkeypatch.setenv("PATH", "/nonexistent")
     assert packed(tmp_path)[0] == {"dags/a.py", "dbt/a.sql"}
     (tmp_path / ".git/index").write_text("damaged")
     files, [warning] = packed(tmp_path)
     assert files == {"dags/a.py"}
-    assert "lacks dbt/a.sql, kubeconfig" in warning
-    assert "git is not installed" in warning
-
-
-def test_a_dag_folder_that_is_a_whole_checkout_counts_as_a_repository(tmp_path):
-    write(tmp_path, {"a.py": "", "include/b": "", "gha-creds-0a1b.json": ""})
-    track(tmp_path, "a.py")
-    files, [warning] = packed(tmp_path)
-    assert files == {"a.py", "include/b"}
-    assert "gha-creds-0a1b.json" in warning
+    assert "lacks dbt, kubeconfig" in warning
 
 
 def test_check_and_push_name_the_untracked_files_once(node, tmp_path):
     source = f"{HEADER}with DAG('untracked'): EmptyOperator(task_id='a')"
     write(tmp_path, {"dags/a.py": source, **dict.fromkeys(UNTRACKED, "")})
-    track(tmp_path, "dags")
+    track(tmp_path, "dags/a.py")
     [warning] = json.loads(tutti(node, "airflow", "check", tmp_path / "dags").stdout)["warnings"]
     assert ", ".join(UNTRACKED) in warning
     assert tutti(node, "push", tmp_path / "dags").stderr.count("credentials.json") == 1

@@ -1,7 +1,8 @@
-"""The CLI, Python and Java pack the same files. Jupyter uses Python's packer, and Metaflow ships its own code package."""
+"""The CLI, Python and Java pack the same files. Jupyter and Airflow use Python's packer, and Metaflow ships its own code package."""
 
 import io
 import random
+import re
 import subprocess
 import zipfile
 
@@ -9,6 +10,7 @@ import pytest
 from front_ends import stored_steps
 from harness import ROOT
 from java_harness import ENVIRONMENT, SHORT_LIVED_JVM, run
+from packing_cases import Packed, check_packing, each_packing_case, start_shared_node
 
 from tutti._project.bundle import build_bundle
 
@@ -125,7 +127,7 @@ def check_packers(jar, node, expected):
         job = "{job: {id: list, type: shell, script: 'true'}}"
         definition = root.with_suffix(".yaml")
         definition.write_text(
-            f"workflow: {{id: cli-{root.name}, owner: ana, bundle: ./{root.name}, jobs: [{job}]}}"
+            f"tutti: 2\nworkflow: {{id: cli-{root.name}, bundle: ./{root.name}, jobs: [{job}]}}"
         )
         node.tutti("push", definition)
         rules = (root / ".gitignore").read_text()
@@ -169,32 +171,37 @@ def test_a_wildcard_includes_no_excluded_directory(jar, node, tmp_path):
     check_packers(jar, node, {tmp_path / "only": {"a.py", "sub/b.py", "named/f.py"}})
 
 
-def java_warnings(jar, node, root):
+def push_with_java(jar, node, root):
     return subprocess.run(
         ["java", *SHORT_LIVED_JVM, "-cp", jar, ROOT / "sdk/java/tests/Packed.java", root],
         capture_output=True,
         text=True,
-        env=ENVIRONMENT | {"TUTTI_SERVER": node.url},
-        check=True,
-    ).stderr
+        env=ENVIRONMENT | {"TUTTI_SERVER": node.url, "LC_ALL": "C.UTF-8"},
+        check=False,
+    )
 
 
-def test_all_packers_warn_about_possible_credentials(jar, node, tmp_path):
-    root = tmp_path / "warned"
-    write(
-        root,
-        dict.fromkeys(["SERVER.PEM", "conf/secrets.toml", "a.sh", "credentials.json"], "")
-        | {".tuttiignore": "!credentials.json"},
-    )
-    (tmp_path / "w.yaml").write_text(
-        "workflow: {id: warned, owner: ana, bundle: ./warned, jobs: [job: {id: a, type: shell, script: 'true'}]}"
-    )
-    for warnings in (
-        node.tutti("push", tmp_path / "w.yaml").stderr,
-        java_warnings(jar, node, root),
-        str(build_bundle(str(root), [], {}, whole_project=True).notices()),
-    ):
-        assert "may hold credentials: SERVER.PEM, conf/secrets.toml. Add" in warnings
+@pytest.fixture(scope="module")
+def shared(tmp_path_factory):
+    started = start_shared_node(tmp_path_factory.mktemp("shared"))
+    yield started
+    started.stop()
+
+
+@each_packing_case
+def test_java_follows_the_rule_of_all_packers(jar, node, shared, tmp_path, case):
+    def pack(root):
+        done = push_with_java(jar, server := shared, root)
+        undecided = (
+            re.findall(rf"{root}/(.*?)(?:, |\. Run)", done.stderr) if done.returncode else []
+        )
+        if undecided:
+            done = push_with_java(jar, server := node, root)
+        assert done.returncode == 0, done.stderr
+        files = [name.removeprefix("code/") for name in stored_files(server, "java-code")]
+        return Packed(files, undecided, done.stderr)
+
+    check_packing(case, tmp_path, pack)
 
 
 def test_java_packs_the_whole_output_of_a_build(jar, node, tmp_path):
@@ -207,7 +214,7 @@ def test_java_packs_the_whole_output_of_a_build(jar, node, tmp_path):
             "build/install/app/run": "",
         },
     )
-    assert "left out" not in java_warnings(jar, node, tmp_path / "build/install/app")
+    assert "left out" not in push_with_java(jar, node, tmp_path / "build/install/app").stderr
     assert stored_files(node, "java-app") == {"app/lib/app.jar", "app/run"}
 
 

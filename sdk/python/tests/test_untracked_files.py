@@ -1,4 +1,4 @@
-"""In a Git checkout, a push uploads only what the user has tracked, imported or named. The reference is `git ls-files`."""
+"""A push uploads only what the user has tracked, imported or named. The reference is `git ls-files`."""
 
 import json
 import os
@@ -7,18 +7,27 @@ import random
 import subprocess
 import sys
 import zipfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
+import harness
 import pytest
 from harness import PATIENCE
+from packing_cases import (
+    Case,
+    Packed,
+    check_packing,
+    each_packing_case,
+    rejected_names,
+    start_shared_node,
+)
 from test_project import write
 from test_project_directory import flow
 from test_run_files import warnings_of
 
 import tutti
 from tutti._project import git_index
-from tutti.errors import RunFailed
+from tutti.errors import RunFailed, TuttiError
 from tutti.testing import Node
 
 UNTRACKED = [
@@ -53,8 +62,8 @@ def checkout(root: pathlib.Path, files: dict[str, str]) -> pathlib.Path:
     return root
 
 
-def push(root: pathlib.Path, *files: str, **variables: str) -> tuple[set[str], str]:
-    """The project's files in all bundles, and the messages. With `files`, it exports a project."""
+def export(root: pathlib.Path, *files: str, **variables: str) -> Packed:
+    """The project's files in all bundles. With `files`, it exports a project."""
     (out := root.with_name(f"{root.name}-out")).mkdir(exist_ok=True)
     paths = [str(root / name) for name in files]
     (out / "request.json").write_text(json.dumps({"files": paths, "definitions": paths}))
@@ -68,12 +77,28 @@ def push(root: pathlib.Path, *files: str, **variables: str) -> tuple[set[str], s
         check=False,
     )
     assert done.returncode == 0, done.stderr
-    return {
+    blobs = [workflow["blobs"][0] for workflow in json.loads(done.stdout)["workflows"]]
+    names = {
         name
-        for workflow in json.loads(done.stdout)["workflows"]
-        for name in zipfile.ZipFile(workflow["blobs"][0]["path"]).namelist()
+        for blob in blobs
+        for name in zipfile.ZipFile(blob["path"]).namelist()
         if not name.startswith(".tutti/") or name.startswith(".tutti/local/")
-    }, done.stderr
+    }
+    return Packed(names, {name for blob in blobs for name in blob["undecided"]}, done.stderr)
+
+
+def push(root: pathlib.Path, *files: str, **variables: str) -> tuple[set[str], str]:
+    """The files, all of which a shared server may get, and the messages."""
+    packed = export(root, *files, **variables)
+    assert not packed.undecided
+    return set(packed.files), packed.messages
+
+
+@pytest.fixture(scope="module")
+def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[harness.Node]:
+    started = start_shared_node(tmp_path_factory.mktemp("shared"))
+    yield started
+    started.stop()
 
 
 @pytest.fixture
@@ -82,17 +107,31 @@ def root(tmp_path: pathlib.Path) -> pathlib.Path:
     return tmp_path / "shop"
 
 
-@pytest.mark.parametrize("edition", [1, 2])
+@each_packing_case
+@pytest.mark.parametrize("files", [(), ("flow.py",)], ids=["file", "project"])
+def test_python_follows_the_rule_of_all_packers(
+    case: Case, tmp_path: pathlib.Path, files: tuple[str, ...]
+) -> None:
+    def pack(root: pathlib.Path) -> Packed:
+        write(
+            root,
+            {"flow.py": flow("a", "import late", "import early"), "early.py": "", "late.py": ""},
+        )
+        packed = export(root, *files)
+        assert {"flow.py", "early.py", "late.py"} <= set(packed.files)
+        return packed
+
+    check_packing(case, tmp_path, pack)
+
+
 @pytest.mark.parametrize("files", [(), ("flow.py", "other.py")])
 def test_untracked_files_are_left_out_and_named_once(
-    root: pathlib.Path, edition: int, files: tuple[str, ...]
+    root: pathlib.Path, files: tuple[str, ...]
 ) -> None:
-    project = f"project: {{name: p, edition: {edition}}}"
-    checkout(root, {"tutti.yaml": project, "other.py": flow("b")})
+    checkout(root, {"tutti.yaml": "project: {name: p}", "other.py": flow("b")})
     packed, messages = push(root, *files)
     assert packed == set(git(root, "ls-files").splitlines())
     assert messages.count(f"Git does not track {', '.join(UNTRACKED)}, so") == 1
-    assert "packed although" not in messages
 
 
 @pytest.mark.parametrize("files", [(), ("flow.py",)])
@@ -121,7 +160,7 @@ def test_a_named_directory_and_a_local_package_have_only_their_tracked_files(
     write(root.with_name("libs"), {"rates/key.json": ""})
     source = (
         "import rates, tutti\n@tutti.step\ndef work(): pass\n"
-        "@tutti.workflow(edition=2)\ndef main():\n"
+        "@tutti.workflow\ndef main():\n"
         "    work()\n    tutti.dbt('dbt', connection='dwh')()"
     )
     write(root, {"flow.py": source})
@@ -179,10 +218,7 @@ def test_a_ci_container_in_which_git_cannot_run_packs_the_tracked_files(
 def test_if_the_index_is_unreadable_no_file_counts_as_tracked(root: pathlib.Path) -> None:
     write(root, {".tuttiignore": "!*.sql"})
     git(root, "update-index", "--split-index")
-    packed, messages = push(root, "flow.py", **WITHOUT_GIT)
-    assert packed == {"flow.py", "dbt/a.sql", ".tuttiignore"}
-    assert "größe.csv" in messages
-    assert "git is not installed" in messages
+    assert export(root, "flow.py", **WITHOUT_GIT).undecided == {"größe.csv", *UNTRACKED}
 
 
 @pytest.mark.parametrize("seed", range(12))
@@ -208,11 +244,58 @@ def test_the_index_reader_lists_what_git_lists(tmp_path: pathlib.Path, seed: int
     assert git_index.tracked_names(str(top)) == git(top, "ls-files", "-z").split("\0")[:-1]
 
 
-def test_a_directory_that_git_does_not_manage_is_packed_whole(root: pathlib.Path) -> None:
-    write(root, {".gitignore": "build/"})
-    for directory in (root / "build/shop", root.with_name("plain")):
-        write(directory, TRACKED)
-        assert push(directory)[0] == set(TRACKED)
+def test_outside_git_the_rules_of_the_project_decide_about_a_named_directory(
+    tmp_path: pathlib.Path,
+) -> None:
+    source = "import tutti\n@tutti.workflow\ndef main():\n    tutti.dbt('dbt', connection='dwh')()"
+    write(root := tmp_path / "shop", {"flow.py": source, "dbt/a.sql": "", "dbt/profiles.yml": ""})
+    assert export(root).undecided == {"dbt/a.sql", "dbt/profiles.yml"}
+    write(root, {".tuttiignore": "!dbt/\nprofiles.yml"})
+    assert push(root)[0] == {"flow.py", "dbt/a.sql", ".tuttiignore"}
+
+
+def test_outside_git_a_subworkflow_does_not_stop_at_the_files_of_its_caller(
+    tmp_path: pathlib.Path,
+) -> None:
+    source = flow("a", head="import child, rates", call="child.main()")
+    write(root := tmp_path / "shop", {"flow.py": source, "child.py": flow("b"), "rates.py": ""})
+    assert push(root)[0] == {"flow.py", "child.py", "rates.py"}
+
+
+def test_only_a_private_server_gets_undecided_files(
+    node: Node, shared: harness.Node, project: Callable[..., Any]
+) -> None:
+    source = "@tutti.step\ndef load():\n    return Path('token.txt').read_text()\ndef main():\n    return load()"
+    workflow = project(source, {"token.txt": "made up"})
+    [file] = pathlib.Path.cwd().glob("*.py")
+    assert rejected_names(shared.tutti("push", file, code=None)) == ["token.txt"]
+    with tutti.Client(shared.url) as client:
+        for upload in (client.push, client.plan_push, client.start, client.trial):
+            with pytest.raises(TuttiError, match=r"does not track: token\.txt\."):
+                upload(workflow)
+    assert shared.get("/workflows")["elements"] == []
+    with tutti.Client(node.url) as client:
+        assert client.start(workflow).result(PATIENCE) == "made up"
+
+
+@pytest.mark.parametrize("dynamic", [False, True])
+def test_a_step_pushes_from_its_own_bundle_to_a_shared_server(
+    tmp_path: pathlib.Path, project: Callable[..., Any], dynamic: bool
+) -> None:
+    source = (
+        "@tutti.step\ndef load():\n    return Path('a.csv').read_text()\n"
+        "@tutti.workflow\ndef child():\n    return load()\n"
+        "@tutti.step\ndef deploy():\n    tutti.Client().push(child)\n"
+        "def main():\n    deploy()\n    return child()"
+    )
+    workflow = project(source, {"a.csv": "1"}, dynamic=dynamic)
+    checkout(pathlib.Path.cwd(), {"a.csv": "1"})
+    server = start_shared_node(tmp_path)
+    try:
+        with tutti.Client(server.url) as client:
+            assert client.start(workflow).result(PATIENCE) == "1"
+    finally:
+        server.stop()
 
 
 def test_tutti_dev_gets_all_files(root: pathlib.Path) -> None:
@@ -227,7 +310,7 @@ def test_a_step_that_misses_an_untracked_file_says_so(
         "    return Path(name).read_text() if name else len(list(Path('data').glob('*')))\n"
         "def main(name: str = ''):\n    return load(name)"
     )
-    workflow = project(source, {"data/new.csv": "1"}, edition=2)
+    workflow = project(source, {"data/new.csv": "1"})
     checkout(pathlib.Path.cwd(), {"data/old.csv": ""})
     assert node.start(workflow).result(PATIENCE) == 2
     with tutti.Client(node.url) as client:
@@ -237,12 +320,8 @@ def test_a_step_that_misses_an_untracked_file_says_so(
             client.start(workflow, "data/new.csv").result(PATIENCE)
 
 
-@pytest.mark.parametrize("edition", [1, 2])
-def test_untracked_requirements_are_named_only_if_they_are_not_installed(
-    root: pathlib.Path, edition: int
-) -> None:
-    project = f"project: {{name: p, edition: {edition}}}"
+def test_untracked_requirements_are_not_named_because_the_lock_has_them(root: pathlib.Path) -> None:
     source = "import tutti\n@tutti.step\ndef work(): pass\n@tutti.workflow\ndef main(): work()"
-    write(root, {"flow.py": source, "tutti.yaml": project, "requirements.txt": "--no-index\n"})
+    write(root, {"flow.py": source, "requirements.txt": "--no-index\n"})
     [notice] = [line for line in push(root)[1].splitlines() if "Git does not track" in line]
-    assert ("requirements.txt" in notice) == (edition == 1)
+    assert "requirements.txt" not in notice

@@ -65,7 +65,7 @@ def test_a_bundle_from_windows_has_slashes_and_no_ignored_or_private_files(tmp_p
     names = zipfile.ZipFile(io.BytesIO(built.data)).namelist()
     assert {name for name in names if not name.startswith(".tutti/")} == kept.keys()
     assert ".tutti/lib/tutti/_runtime/runner.py" in names
-    assert (built.left_out, built.reported) == (private, ["src/secrets.toml"])
+    assert built.left_out == private
     assert (
         Workspace(windows_root, [], []).bundled_name(windows_root + r"\lib\a.py")
         == ".tutti/workspace/lib/a.py"

@@ -15,8 +15,10 @@ from typing import Any
 from jupyter_scheduler.exceptions import SchedulerError
 
 from tutti._project.bundle import Bundle, build_bundle
-from tutti._project.layout import find_root
+from tutti._project.file_selection import Modules, select_files
+from tutti._project.layout import ProjectFiles, find_root
 from tutti._project.lock import LOCK_NAME, export_lock
+from tutti._project.tracking import Tracking
 from tutti._values.params import as_literal
 from tutti_jupyter.environments import LOCKED
 
@@ -99,11 +101,17 @@ def pack(path: str, form: Form) -> Bundle:
         raise SchedulerError(
             "The notebook's project has no uv.lock or pylock.toml. Add one, or choose the other environment."
         )
+    root, listed = os.path.dirname(path), ProjectFiles()
+    if form.get("package_input_folder"):
+        listed = select_files(root, Tracking(), Modules([path], (), ()))
+    # The form cannot say that a file was left out, so untracked files count as undecided.
     return build_bundle(
-        os.path.dirname(path),
-        [path],
+        root,
+        [path, *listed.untracked],
         {LOCK_NAME: lock} if lock else {},
-        whole_project=bool(form.get("package_input_folder")),
+        whole_project=True,
+        listed=listed,
+        undecided=listed.untracked,
     )
 
 

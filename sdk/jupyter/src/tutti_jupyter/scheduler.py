@@ -30,6 +30,8 @@ from jupyter_scheduler.scheduler import BaseScheduler
 from traitlets import Unicode
 
 import tutti
+from tutti._project.bundle import Bundle
+from tutti._project.shared_server import check_undecided
 from tutti.client._display import warning_lines
 from tutti.errors import NotFound, PermissionDenied, TuttiError
 from tutti_jupyter.definition import (
@@ -123,6 +125,13 @@ class TuttiScheduler(BaseScheduler):  # type: ignore[misc]
     def _form(self, key: str) -> Form:
         return dict(self._read_version(key, "latest")["jupyter"])
 
+    def _check_undecided(self, bundle: Bundle) -> None:
+        node = {}
+        if bundle.undecided:
+            with contextlib.suppress(PermissionDenied):
+                node = self._client.get("node")
+        check_undecided(bundle, node)
+
     def _push(self, key: str, form: Form, input_uri: str | None) -> None:
         archive = None
         if input_uri:
@@ -130,6 +139,7 @@ class TuttiScheduler(BaseScheduler):  # type: ignore[misc]
                 raise InputUriError(input_uri)
             path = os.path.abspath(os.path.join(self.root_dir, input_uri))
             bundle = pack(path, form)
+            self._check_undecided(bundle)
             for notice in bundle.notices():
                 self.log.warning("%s: %s", input_uri, notice)
             archive, form = (

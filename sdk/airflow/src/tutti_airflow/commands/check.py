@@ -185,10 +185,6 @@ def run(args: argparse.Namespace, output: TextIO) -> int:
         }
         for one in compilation.parsed
     ]
-    compilation.findings.warnings += [
-        f"{file} is packed although it may hold credentials. List it in .tuttiignore"
-        for file in compilation.bundle.reported
-    ]
     report = {
         "dags": dags,
         "task_environment": _task_environment(compilation),

@@ -71,7 +71,7 @@ def run(args: argparse.Namespace, output: TextIO) -> int:
     bundle = compilation.bundle
     out.mkdir(parents=True, exist_ok=True)
     (archive := out / f"{bundle.sha256}.zip").write_bytes(bundle.data)
-    blobs = [{"sha256": bundle.sha256, "size": len(bundle.data), "path": str(archive)}]
+    blobs = [bundle.manifest_blob(archive)]
     # `tutti run FILE` starts the last workflow, which must be the file's only DAG with tasks.
     with_tasks = {one.dag_id for one in compilation.parsed if one.dag and one.dag.tasks}
     bodies = [

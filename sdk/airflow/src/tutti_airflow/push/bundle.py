@@ -3,10 +3,11 @@ folder share the bundle.
 
 Each task parses its DAG file again from the bundle, so the bundle needs all that the file imports
 or reads. But everyone who can view a workflow can download it, so it must not have the credentials
-and personal files that often lie beside a DAG folder. Hence the rule: `dags`, `plugins`, `include`,
-`config` and the imported modules are included, other files only if Git tracks them or
-`.tuttiignore` names them, and Airflow's configuration and database are left out. A warning lists
-the untracked files that are missing. For a server that runs in place, the bundle has only the code.
+and personal files that often lie beside a DAG folder. So it follows the rule of
+`tutti._project.file_selection`, and also leaves out Airflow's configuration and database. A warning
+lists the untracked files that are missing. Outside Git, only `dags`, `plugins`, `include` and
+`config` can have undecided files, because the directory around them may be a home directory. For a
+server that runs in place, the bundle has only the code.
 
 The bundle also gets a copy of this package, the project's lock if it has Airflow, and the list of
 libraries that a *warm parent* imports in advance (`_libraries`). That is a process on the node from
@@ -28,11 +29,12 @@ from pathlib import Path
 import tutti_airflow
 from tutti._project.archive import entry_name
 from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, build_bundle
-from tutti._project.file_selection import SETTINGS_FILES
+from tutti._project.file_selection import Modules, select_tracked
 from tutti._project.ignore import IgnoreRules
-from tutti._project.layout import ProjectFiles, list_files
+from tutti._project.in_place import is_local_push
+from tutti._project.layout import SETTINGS_FILES, ProjectFiles, list_files
 from tutti._project.lock import LOCK_NAME
-from tutti._project.tracking import Tracking, is_in_checkout, summarized, untracked_notice
+from tutti._project.tracking import Tracking, summarized, untracked_notice
 from tutti._values.project_directory import LAYOUT_FILE
 from tutti.errors import TuttiError
 from tutti_airflow.push.folder import SETTINGS_FILE, Folder
@@ -111,7 +113,7 @@ class Contents:
         }
         self._omitted, self._required = set(omitted), {*dag_files, *self._imported_files()}
         self._listings = {
-            str(directory): list_files(str(directory), _PRIVATE)
+            str(directory): list_files(str(directory), _PRIVATE, project=str(folder.home))
             for directory in folder.directories()
         }
         # The tests and scripts of the repository do not count.
@@ -121,6 +123,7 @@ class Contents:
             - self._omitted
         )
         self._sources = {file: Path(file).read_bytes() for file in code if file.endswith(".py")}
+        self._tracking = Tracking()
         self.lock = lock_of(folder)
 
     def changes_variables(self) -> bool:
@@ -159,17 +162,16 @@ class Contents:
         if folder.runs_in_place:
             # Tasks start in the repository, and `environment.locate` sets their import path.
             generated[LAYOUT_FILE] = os.fsencode(f'{folder.home}\0{folder.home}\0{{"first": []}}')
-            return self._build([ProjectFiles(included=list(self._sources))], generated)
-        if folder.home != folder.dags:
-            try:
-                return self._build_repository(generated, warnings)
-            except (TuttiError, OSError) as error:  # Release 0.4.0 could push such a folder.
-                warnings.append(
-                    f"tasks get only dags, plugins, include, config and the modules that DAG files import: {error}"
-                )
-        elif folder.home.name != "dags" and (folder.home / ".git").exists():
-            return self._build_repository(generated, warnings)
-        return self._build(list(self._listings.values()), generated)
+            return self._build([ProjectFiles(included=list(self._sources))], generated, warnings)
+        try:
+            return self._build(self._select_repository(warnings), generated, warnings)
+        except (TuttiError, OSError) as error:  # The repository is too large or unreadable.
+            if folder.home == folder.dags:
+                raise
+            warnings.append(
+                f"tasks get only dags, plugins, include, config and the modules that DAG files import: {error}"
+            )
+        return self._build(self._select_directories(), generated, warnings)
 
     def other_entries(self, bundle: Bundle) -> set[str]:
         """The top-level entries of the bundle that have files outside Airflow's directories."""
@@ -180,56 +182,55 @@ class Contents:
             if not file.startswith(directories)
         }
 
-    def _build_repository(self, generated: dict[str, bytes], warnings: list[str]) -> Bundle:
-        """Builds the bundle from the whole repository, without the files that Git does not track,
-        and warns of those. If Git cannot be relied on, all files count as untracked.
+    def _select(self, directory: str, listed: ProjectFiles) -> ProjectFiles:
+        home = str(self._folder.home)
+        named = Modules(
+            {*self._required, os.path.join(home, SETTINGS_FILE)}, [*self._listings, home], [home]
+        )
+        return select_tracked(directory, listed, None if is_local_push() else self._tracking, named)
+
+    def _select_directories(self) -> list[ProjectFiles]:
+        """Returns the files of Airflow's own directories."""
+        return [self._select(directory, listed) for directory, listed in self._listings.items()]
+
+    def _select_repository(self, warnings: list[str]) -> list[ProjectFiles]:
+        """Returns the files of the whole repository. If Git cannot be relied on, that has only
+        Airflow's directories and what .tuttiignore names, with a warning about the rest.
         """
-        root, tracking = self._folder.home, Tracking()
-        reason = _reason_against_git(root)
-        if reason and not any((root / name).exists() for name in (".tuttiignore", SETTINGS_FILE)):
-            # Nothing else can be included, and a directory such as ~/Documents is too large to list.
-            listings, untracked = list(self._listings.values()), self._entries_beside_dags()
-        else:
+        root = self._folder.home
+        if root == self._folder.dags or not (reason := _reason_against_git(root, self._tracking)):
+            return [self._select(str(root), self._list_repository())]
+        listings = self._select_directories()
+        if any((root / name).exists() for name in (".tuttiignore", SETTINGS_FILE)):
             listed = self._list_repository()
-            # Many a .gitignore names this file, which tasks that start uv or pyenv still need.
-            pins = [file for file in listed.git_ignored if Path(file).name == ".python-version"]
-            listed.included = [*listed.included, *pins]
-            kept = {*listed.chosen, *self._files_of_airflow()}
-            untracked = {
-                file
-                for file in listed.included
-                if file not in kept and (reason or not tracking.tracks(str(root), file))
-            }
-            listed.included = [file for file in listed.included if file not in untracked]
-            listings = [listed]
-        bundle = self._build(listings, generated)
-        if names := [
-            entry_name(file, str(root))
-            for file in untracked - bundle.files - self._omitted
-            if os.path.basename(file) not in _READ_BY_PUSH
-        ]:
+            own = {file for listing in self._listings.values() for file in listing.included}
+            others = set(listed.included).difference(listed.chosen, own)
+            # The rules at the top can exclude files of Airflow's directories.
+            kept = set(listed.chosen).union(*(listing.included for listing in listings))
+            listings = [
+                dataclasses.replace(
+                    listed,
+                    included=[file for file in listed.included if file in kept],
+                    untracked=[file for listing in listings for file in listing.untracked],
+                    undecided=[file for listing in listings for file in listing.undecided],
+                )
+            ]
+        else:
+            # Nothing else can be included, and a directory such as ~/Documents is too large to list.
+            others = self._entries_beside_dags()
+        if names := self._missing_names(others):
             warnings.append(
                 f"{reason}, so the bundle lacks {summarized(names)}. To include a file or directory, "
                 f"add the line !NAME to {root / '.tuttiignore'}"
-                if reason
-                else untracked_notice(names, tracking.problem)
             )
-        return bundle
+        return listings
 
-    def _files_of_airflow(self) -> list[str]:
-        """Returns the files of Airflow's own directories, which are bundled even if Git does not
-        track them.
-
-        If the DAG folder is the whole checkout, it also has whatever CI jobs and users put there,
-        so only its `plugins`, `include` and `config` count.
-        """
-        folder = self._folder
-        if folder.home != folder.dags:
-            return [file for listing in self._listings.values() for file in listing.included]
-        own = tuple(
-            os.path.join(folder.home, name, "") for name in ("plugins", "include", "config")
-        )
-        return [file for file in self._listings[str(folder.dags)].included if file.startswith(own)]
+    def _missing_names(self, files: Iterable[str]) -> list[str]:
+        return [
+            entry_name(file, str(self._folder.home))
+            for file in set(files) - self._required - self._omitted
+            if os.path.basename(file) not in _READ_BY_PUSH
+        ]
 
     def _entries_beside_dags(self) -> set[str]:
         """Returns the other top-level entries of the repository, for the warning about what is left
@@ -248,8 +249,8 @@ class Contents:
     def _list_repository(self) -> ProjectFiles:
         root = self._folder.home
         if root == self._folder.dags:
-            return dataclasses.replace(self._listings[str(root)])
-        listed = list_files(str(root), (*_PRIVATE, *_PRIVATE_BESIDE_DAGS))
+            return _with_python_pins(self._listings[str(root)])
+        listed = _with_python_pins(list_files(str(root), (*_PRIVATE, *_PRIVATE_BESIDE_DAGS)))
         # A build may generate files in Airflow's directories, and a .gitignore above them applies only in a Git checkout.
         ignored = set(map(Path, listed.git_ignored))
         for listing in self._listings.values():
@@ -266,14 +267,16 @@ class Contents:
         ]
         return listed
 
-    def _build(self, listings: list[ProjectFiles], generated: dict[str, bytes]) -> Bundle:
+    def _build(
+        self, listings: list[ProjectFiles], generated: dict[str, bytes], warnings: list[str]
+    ) -> Bundle:
         listed = ProjectFiles(
             **{
                 kind: [file for listing in listings for file in vars(listing)[kind]]
                 for kind in vars(listings[0])
             }
         )
-        return build_bundle(
+        bundle = build_bundle(
             str(self._folder.home),
             self._required,
             generated,
@@ -281,6 +284,9 @@ class Contents:
             omitted=self._omitted,
             listed=listed,
         )
+        if names := self._missing_names(listed.untracked):
+            warnings.append(untracked_notice(names))
+        return bundle
 
     def _imported_files(self) -> list[str]:
         return [
@@ -330,12 +336,18 @@ class Contents:
         return False
 
 
-def _reason_against_git(root: Path) -> str:
+def _with_python_pins(listed: ProjectFiles) -> ProjectFiles:
+    """Many a .gitignore names .python-version, which tasks that start uv or pyenv still need."""
+    pins = [file for file in listed.git_ignored if Path(file).name == ".python-version"]
+    return dataclasses.replace(listed, included=[*listed.included, *pins])
+
+
+def _reason_against_git(root: Path, tracking: Tracking) -> str:
     """Returns why the files that Git tracks here should not go into the bundle, or "" if they
     should.
     """
-    if not is_in_checkout(str(root)):
-        return f"{root} is not in a Git checkout"
+    if not tracking.covers(str(root)):
+        return f"Git tracks no file in {root}"
     if Path.home().resolve().is_relative_to(root.resolve()) and not (root / SETTINGS_FILE).exists():
         return f"{root} has your personal files, and no {SETTINGS_FILE}"
     return ""

@@ -52,11 +52,20 @@ class Bundle:
     data: bytes
     sha256: str
     file_count: int
-    # The files that were left out as possible credentials, and those that are included although
-    # they may hold some.
-    left_out: list[str]
-    reported: list[str]
-    files: frozenset[str] = frozenset()  # Their paths on this machine.
+    left_out: list[str]  # As possible credentials.
+    files: frozenset[str]  # Their paths on this machine.
+    root: str
+    undecided: list[str]  # The names of the files that a shared server must not get.
+
+    def manifest_blob(self, archive: pathlib.Path) -> dict[str, object]:
+        """Describes the bundle, which is stored in `archive`, for the `tutti` program."""
+        return {
+            "sha256": self.sha256,
+            "size": len(self.data),
+            "path": str(archive),
+            "root": self.root,
+            "undecided": self.undecided,
+        }
 
     def summary(self) -> str:
         return f"Bundled {self.file_count} {'file' if self.file_count == 1 else 'files'} ({len(self.data) // 1024} KiB)"
@@ -71,11 +80,6 @@ class Bundle:
             notices.append(
                 f"Left out as possible credentials, or by .git/info/exclude: {_listed(left_out)}. "
                 "To include one, add the line !NAME to .tuttiignore"
-            )
-        if self.reported:
-            notices.append(
-                f"warning: packed although they may hold credentials: {_listed(self.reported)}. "
-                "Add NAME to .tuttiignore, or !NAME to keep one"
             )
         return notices
 
@@ -161,7 +165,7 @@ def _too_large(root: str, files: Mapping[str, str], problem: str) -> TuttiError:
 
 def build_bundle(
     root: str,
-    required: Iterable[str],
+    required: Collection[str],
     generated: Mapping[str, bytes],
     whole_project: bool,
     outside: Mapping[str, str] | None = None,
@@ -170,6 +174,7 @@ def build_bundle(
     listed: ProjectFiles | None = None,
     for_data_steps: bool = True,
     precompressed: Precompressed | None = None,
+    undecided: Iterable[str] = (),
 ) -> Bundle:
     """Builds the archive of the project in `root`.
 
@@ -178,7 +183,8 @@ def build_bundle(
       outside `root`, both by their names in the bundle.
     - `whole_project` adds all files that `list_files(root)` includes. `listed` is that result, if
       the caller has it.
-    - `left_out` is what the caller's own listings have left out, for the notice.
+    - `left_out` is what the caller's own listings have left out, for the notice, and `undecided`
+      are their undecided files.
     """
     listed = (listed or list_files(root)) if whole_project else ProjectFiles()
     included = [path for path in listed.included if path not in omitted]
@@ -207,16 +213,14 @@ def build_bundle(
     if len(data) > _BYTES_MAX:
         raise _too_large(root, project, f"exceed {_BYTES_MAX >> 20} MiB when compressed")
     missing = {*listed.left_out, *left_out} - {*project.values()}
-    reported = [
-        name
-        for name in (entry_name(path, root) for path in listed.reported)
-        if name in project or any(other.startswith(f"{name}/") for other in project)
-    ]
+    packed = frozenset(project.values())
+    undecided = packed & {*undecided, *set(listed.undecided).difference(required)}
     return Bundle(
         data,
         sha256,
         len(project),
         sorted(entry_name(path, root) for path in missing),
-        reported,
-        frozenset(project.values()),
+        packed,
+        root,
+        sorted(entry_name(path, root) for path in undecided),
     )

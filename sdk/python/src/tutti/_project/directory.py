@@ -65,7 +65,6 @@ def _export_file(path: str, bundler: Bundler, omitted: frozenset[str], out: path
                 "identity": identity,
                 "notices": exported.notices,
                 "untracked": exported.untracked,
-                "git_problem": bundler.git_problem,
                 "is_own": any(
                     workflow.function is compiled.workflow.function for workflow in workflows
                 ),
@@ -222,8 +221,7 @@ def export_directory(
         if not found
     ]
     if untracked := {file for entry in workflows for file in entry["untracked"]}:
-        problem = max(entry["git_problem"] for entry in workflows)
-        notices.append(untracked_notice([entry_name(file, root) for file in untracked], problem))
+        notices.append(untracked_notice([entry_name(file, root) for file in untracked]))
     for notice in dict.fromkeys(
         notices + [notice for entry in workflows for notice in entry["notices"]]
     ):

@@ -65,7 +65,7 @@ from tutti._project.in_place import bundle_root, layout_file, pushing_in_place
 from tutti._project.layout import ProjectFiles, import_directories
 from tutti._project.loader import load_workflows, split_source
 from tutti._project.local_modules import LOCAL_DIRECTORY, local_modules
-from tutti._project.lock import LOCK_NAME, Lock, UnusableWorkspaceLock, find_lock, script_metadata
+from tutti._project.lock import LOCK_NAME, Lock, find_lock, script_metadata
 from tutti._project.metadata import metadata_files
 from tutti._project.pickled import pickled_files, pickled_objects
 from tutti._project.relocation import relocate_paths
@@ -183,17 +183,21 @@ def _import_paths(root: str, path: str | None, files: set[str]) -> str:
 class _NamedFiles:
     """Lists the files and directories that a workflow names or imports, and collects what it leaves out."""
 
-    def __init__(self, tracking: Tracking | None, modules: Modules) -> None:
-        self._tracking, self._modules = tracking, modules
+    def __init__(self, root: str, tracking: Tracking | None, modules: Modules) -> None:
+        self._root, self._tracking, self._modules = root, tracking, modules
         self.left_out: list[str] = []
         self.untracked: list[str] = []
+        self.undecided: list[str] = []
 
     def at(self, path: str, *, needs_data: bool = False) -> list[str]:
         if not os.path.isdir(path):
             return [path]
-        listed = select_files(path, self._tracking, self._modules, needs_data=needs_data)
+        listed = select_files(
+            path, self._tracking, self._modules, needs_data=needs_data, project=self._root
+        )
         self.left_out += listed.left_out
         self.untracked += listed.untracked
+        self.undecided += listed.undecided
         return listed.included
 
 
@@ -339,16 +343,18 @@ def _describe_checkpoint_code(compiled: Compiled, bundle: Bundle, sources: Colle
 
 
 class Bundler:
-    """With `is_local`, the bundles are for a private server on this machine, so they also have the files that Git does not track."""
+    """With `is_local`, the bundles are for a local server that Tutti has started, so they also have the files that Git does not track."""
 
     def __init__(self, is_local: bool = False) -> None:
         self._tracking = None if is_local else Tracking()
+        # The files of the workflows that are pushed together. They need not be tracked.
+        self.definitions: set[str] = set()
         # The selected files of each project root. Empty unless `prepare` was called.
         self._listings: dict[str, ProjectFiles] = {}
         self._precompressed: Precompressed = {}
         self._imports: dict[object, Imports] = {}
         self._bundles: dict[object, Bundle] = {}
-        self._locks: dict[tuple[str, str | None], tuple[Lock | None, list[str]]] = {}
+        self._locks: dict[tuple[str, str | None], Lock | None] = {}
 
     def prepare(self, paths: Sequence[str], definitions: Collection[str]) -> list[str]:
         """Does the work that the bundles of a project's workflow files share, without loading any. Returns the files that they can have."""
@@ -381,24 +387,15 @@ class Bundler:
             self._listings.get(root) or select_files(root, self._tracking, Modules((), (), ()))
         ).included
 
-    @property
-    def git_problem(self) -> str:
-        return self._tracking.problem if self._tracking else ""
-
-    def _lock(
-        self, root: str, path: str | None, workspace: Workspace | None
-    ) -> tuple[Lock | None, list[str]]:
-        """Returns the lock for the workflow in the file `path`, and warnings."""
+    def _lock(self, root: str, path: str | None, workspace: Workspace | None) -> Lock | None:
+        """Returns the lock for the workflow in the file `path`."""
         if project_directory.push:  # Steps use the active Python.
-            return None, []
+            return None
         # Only a script with inline metadata has a lock of its own. Other files share the project's.
         path = path if path and script_metadata(path) is not None else None
         if (key := (root, path)) not in self._locks:
-            try:
-                lock = find_lock(root, path, workspace)
-                self._locks[key] = (lock if path else complete_lock(lock, root)), []
-            except UnusableWorkspaceLock as error:
-                self._locks[key] = None, [str(error)]
+            lock = find_lock(root, path, workspace)
+            self._locks[key] = lock if path else complete_lock(lock, root)
         return self._locks[key]
 
     def _scan(
@@ -489,8 +486,8 @@ class Bundler:
             if os.path.basename(file) == "__init__.py"
         }
         directories = [*(import_directories(root, path) if path else ()), *map(str, sys.path)]
-        modules = Modules(imports.files, directories, [*roots, *shipped])
-        named = _NamedFiles(self._tracking, modules)
+        modules = Modules(imports.files | self.definitions, directories, [*roots, *shipped])
+        named = _NamedFiles(root, self._tracking, modules)
         for _, file in code.file_params:
             _check_inside(file, root, workflow)
             files.update(named.at(file, needs_data=True))
@@ -511,7 +508,7 @@ class Bundler:
         ).encode()
         if imports.namespaces:
             generated[NAMESPACES_FILE] = "\n".join(sorted(imports.namespaces)).encode()
-        lock, lock_warnings = self._lock(root, path, workspace)
+        lock = self._lock(root, path, workspace)
         if lock:
             generated[LOCK_NAME] = lock.content
         else:
@@ -540,6 +537,7 @@ class Bundler:
             frozenset(generated.items()),
             frozenset(outside),
             frozenset(named.left_out),
+            frozenset(named.undecided),
             omitted,
             for_data_steps,
         )
@@ -556,6 +554,7 @@ class Bundler:
                 listed=listed,
                 for_data_steps=for_data_steps,
                 precompressed=self._precompressed,
+                undecided=named.undecided,
             )
         bundle = self._bundles[contents]
         code.link(root, bundle.sha256, imports.preload)
@@ -573,9 +572,8 @@ class Bundler:
         untracked = sorted({*listed.untracked, *named.untracked} - bundle.files - locked)
         if untracked and not self._listings:  # A project has one notice for all its bundles.
             names = [entry_name(file, root) for file in untracked]
-            omissions.append(untracked_notice(names, self.git_problem))
+            omissions.append(untracked_notice(names))
         if not code.python_settings:
-            omissions += [f"warning: {warning}" for warning in lock_warnings]
             return Exported(compiled, bundle, compiled.notice.splitlines() + omissions, untracked)
         required = without_step_packages(imports.required, code.python_settings)
         environment, warnings = describe_environment(
@@ -607,7 +605,7 @@ class Bundler:
         return Exported(
             compiled,
             bundle,
-            [*notices, *(f"warning: {warning}" for warning in lock_warnings + warnings)],
+            [*notices, *(f"warning: {warning}" for warning in warnings)],
             untracked,
         )
 
@@ -620,7 +618,11 @@ def export(
     """
     bundler = Bundler(is_local)
     with pushing_in_place(in_place):
-        return [bundler.link(compiled) for compiled in compile_all(workflows, bundler.pushed_files)]
+        all_compiled = compile_all(workflows, bundler.pushed_files)
+        bundler.definitions = {
+            file for one in all_compiled if (file := source_file(one.workflow.function))
+        }
+        return [bundler.link(compiled) for compiled in all_compiled]
 
 
 def export_file(source: str, is_local: bool) -> tuple[dict[str, DeclaredWorkflow], list[Exported]]:

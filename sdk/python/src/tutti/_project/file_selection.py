@@ -1,4 +1,10 @@
-"""Which files of a Git checkout a Python workflow uploads: those that Git tracks, that the code imports, or that .tuttiignore includes."""
+"""Which files a push uploads: those that Git tracks, that the code imports, or that the definition or
+.tuttiignore names. `select_tracked` is that rule for all packers in Python.
+
+Any other file is *untracked*, and is left out. But where Git tracks nothing, that would leave out
+the whole project. There such files are packed as *undecided*, and `shared_server` keeps them from
+other users. test/fixtures/packing.json has the cases for all packers.
+"""
 
 from __future__ import annotations
 
@@ -10,25 +16,9 @@ import pathlib
 from collections.abc import Collection, Iterator, Sequence
 
 from tutti._project.imports import imported_names
-from tutti._project.layout import ProjectFiles, list_files
-from tutti._project.lock import LOCK_NAME
+from tutti._project.layout import SETTINGS_FILES, ProjectFiles, list_files
 from tutti._project.tracking import Tracking
-from tutti._project.variables import VARIABLES_FILE
 from tutti._values import project_directory
-
-# Tutti reads these, on a node too, so they need not be tracked.
-SETTINGS_FILES = frozenset(
-    {
-        ".gitignore",
-        ".python-version",
-        ".tuttiignore",
-        "pyproject.toml",
-        "tutti.yaml",
-        "uv.lock",
-        LOCK_NAME,
-        VARIABLES_FILE,
-    }
-)
 
 
 def _possible_imports(path: str, directories: Sequence[str]) -> Iterator[str]:
@@ -78,26 +68,49 @@ class Modules:
         return found
 
 
-def select_files(
-    root: str, tracking: Tracking | None, modules: Modules, *, needs_data: bool = False
-) -> ProjectFiles:
-    """Without `tracking`, and where Git does not manage the directory, untracked files are included.
+def _is_uploaded(directory: str) -> bool:
+    """Whether a step pushes from its own bundle, whose files the server already has."""
+    bundle = os.environ.get("TUTTI_BUNDLE", "")
+    return (
+        bool(bundle)
+        and os.path.isdir(os.path.join(bundle, ".tutti", "lib"))
+        and project_directory.is_below(os.path.realpath(directory), os.path.realpath(bundle))
+    )
 
-    For a server in place, only Python files are included, except with `needs_data`."""
-    listed = list_files(root, only_code=bool(project_directory.push) and not needs_data)
-    if not tracking or not tracking.covers(root):
+
+def select_tracked(
+    root: str, listed: ProjectFiles, tracking: Tracking | None, named: Modules
+) -> ProjectFiles:
+    """Applies the rule to the listing of `root`. A local server has no `tracking`, and gets all files."""
+    if not tracking or _is_uploaded(root):
         return listed
     chosen = set(listed.chosen)
-    untracked = {
+    others = {
         path
         for path in listed.included
         if path not in chosen
         and os.path.basename(path) not in SETTINGS_FILES
         and not tracking.tracks(root, path)
-        and path not in modules
+        and path not in named
     }
+    if not tracking.covers(root):
+        return dataclasses.replace(listed, undecided=sorted(others))
     return dataclasses.replace(
         listed,
-        included=[path for path in listed.included if path not in untracked],
-        untracked=sorted(untracked),
+        included=[path for path in listed.included if path not in others],
+        untracked=sorted(others),
     )
+
+
+def select_files(
+    root: str,
+    tracking: Tracking | None,
+    modules: Modules,
+    *,
+    needs_data: bool = False,
+    project: str = "",
+) -> ProjectFiles:
+    """For a server in place, only Python files are included, except with `needs_data`."""
+    only_code = bool(project_directory.push) and not needs_data
+    listed = list_files(root, only_code=only_code, project=project)
+    return select_tracked(root, listed, tracking, modules)

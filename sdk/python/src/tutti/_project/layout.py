@@ -12,14 +12,13 @@ from __future__ import annotations
 import json
 import os
 import pathlib
-import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from tutti._project.ignore import IgnoreRules
 from tutti._project.lock import script_metadata
-from tutti._project.project_file import ProjectSettings, read_project
+from tutti._project.project_file import ProjectSettings, has_project_file, read_project
 from tutti._values.names import module_of_file
 
 # A copy of config/bundle_exclusions.json.
@@ -27,16 +26,17 @@ _EXCLUSIONS = json.loads(pathlib.Path(__file__).with_name("bundle_exclusions.jso
 _GENERATED = IgnoreRules().extended(
     "", _EXCLUSIONS["generated"] + _EXCLUSIONS["generated_in_python_projects"]
 )
-# Files that match _PRIVATE are left out. Those that only match _REPORTED stay, with a warning.
 _PRIVATE = IgnoreRules().extended("", _EXCLUSIONS["credentials"])
-_REPORTED = _PRIVATE.extended("", _EXCLUSIONS["reported"])
+_SENSITIVE = _PRIVATE.extended("", _EXCLUSIONS["sensitive"])
+# Tutti reads these, on a node too, so they need not be tracked.
+SETTINGS_FILES = frozenset(_EXCLUSIONS["settings"])
 
 
 def may_hold_credentials(name: str) -> bool:
     """Whether the name of the file, or of one of its directories, suggests credentials."""
     path = pathlib.PurePosixPath("/", name.lower())
-    return _REPORTED.ignores(str(path), False) or any(
-        _REPORTED.ignores(str(parent), True) for parent in path.parents
+    return _SENSITIVE.ignores(str(path), False) or any(
+        _SENSITIVE.ignores(str(parent), True) for parent in path.parents
     )
 
 
@@ -49,18 +49,6 @@ def repository_ancestors(directory: str) -> Iterator[str]:
         ):
             return
         directory = os.path.dirname(directory)
-
-
-def has_project_file(directory: str) -> bool:
-    """Whether the directory has a tutti.yaml that starts with `project:`. A workflow can also have
-    that file name.
-    """
-    content = "\n".join(
-        line.partition("#")[0]
-        for line in _lines(directory, "tutti.yaml")
-        if not line.startswith("%")
-    )
-    return re.match(r"""[-\s{"']*project["'\s]*:""", content) is not None
 
 
 def find_project(directory: str) -> ProjectSettings | None:
@@ -124,17 +112,18 @@ def _with_ignore_files(rules: _Rules, directory: str) -> _Rules:
     )
 
 
-def _outer_rules(root: str) -> _Rules:
-    """Returns the rules of the ignore files above the root, in the repository around the
-    project.
+def _outer_rules(root: str, project: str) -> _Rules:
+    """Returns the rules of the ignore files above the root: those of the repository around it, or
+    else the .tuttiignore files up to `project`.
     """
-    above = list(repository_ancestors(root))
-    if not os.path.exists(os.path.join(above[-1], ".git")):
-        return _Rules()
+    _, *above = ancestors = list(repository_ancestors(root))
+    is_in_repository = os.path.exists(os.path.join(ancestors[-1], ".git"))
+    if not is_in_repository:
+        above = above[: above.index(project) + 1] if project in above else []
     rules = _Rules()
-    for directory in reversed(above[1:]):
+    for directory in reversed(above):
         rules = _with_ignore_files(rules, directory)
-    return rules
+    return rules if is_in_repository else _Rules(own=rules.own)
 
 
 def _local_rules(root: str) -> IgnoreRules:
@@ -159,18 +148,20 @@ class ProjectFiles:
     included: list[str] = field(default_factory=list)
     # Possible credentials, and what only .git/info/exclude names.
     left_out: list[str] = field(default_factory=list)
-    # Included, although they may hold credentials.
-    reported: list[str] = field(default_factory=list)
     # Files and directories, except generated ones.
     git_ignored: list[str] = field(default_factory=list)
     empty_directories: list[str] = field(default_factory=list)  # Without an included file.
     chosen: list[str] = field(default_factory=list)  # Included by a `!` rule of .tuttiignore.
-    untracked: list[str] = field(default_factory=list)  # See tutti._project.file_selection.
+    # For these two, see tutti._project.file_selection.
+    untracked: list[str] = field(default_factory=list)
+    undecided: list[str] = field(default_factory=list)
 
 
-def list_files(root: str, private: Iterable[str] = (), only_code: bool = False) -> ProjectFiles:
+def list_files(
+    root: str, private: Iterable[str] = (), only_code: bool = False, project: str = ""
+) -> ProjectFiles:
     """Lists the files of the project, and what is left out. `private` are further patterns of files
-    with credentials.
+    with credentials. `project` is the root of the project, if `root` is only a part of it.
 
     Links to files are followed. So are links to directories, unless that would be a cycle.
     """
@@ -210,8 +201,6 @@ def list_files(root: str, private: Iterable[str] = (), only_code: bool = False) 
             ):
                 files.left_out.append(path)
                 continue
-            if not is_named and _REPORTED.ignores(path.lower(), is_directory):
-                files.reported.append(path)
             if os.path.isfile(path):
                 files.included.append(path)
                 files.chosen += [path] if is_chosen or is_all_chosen else []
@@ -224,7 +213,7 @@ def list_files(root: str, private: Iterable[str] = (), only_code: bool = False) 
         if len(files.included) == count and names != ["__pycache__"]:
             files.empty_directories.append(directory)
 
-    outer = _outer_rules(root)
+    outer = _outer_rules(root, project)
     matches = (outer.own.last_match(above, True) for above in repository_ancestors(root))
     is_root_chosen = any(rule and rule.is_negated and rule.is_name for rule in matches)
     visit(root, outer, (os.path.realpath(root),), is_root_chosen)

@@ -21,7 +21,7 @@ def manifest_entry(exported: Exported, out: pathlib.Path) -> dict[str, Any]:
         archive = out / f"{bundle.sha256}.zip"
         if not archive.exists():
             archive.write_bytes(bundle.data)
-        blobs.append({"sha256": bundle.sha256, "size": len(bundle.data), "path": str(archive)})
+        blobs.append(bundle.manifest_blob(archive))
     warnings = [
         *compiled.warnings,
         *(

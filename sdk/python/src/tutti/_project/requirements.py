@@ -19,8 +19,9 @@ import tempfile
 import urllib.parse
 
 from tutti._project.archive import entry_name
-from tutti._project.layout import has_project_file, repository_ancestors
+from tutti._project.layout import repository_ancestors
 from tutti._project.lock import LOCK_NAME, OWN_PACKAGES, Lock, run_uv
+from tutti._project.project_file import has_project_file
 from tutti._project.text_files import read_text
 from tutti._project.workspace import find_workspace, normalized, project_table
 from tutti.errors import TuttiError

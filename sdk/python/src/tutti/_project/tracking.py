@@ -24,7 +24,7 @@ _NAMED_MAX = 100
 _NAMED_PER_DIRECTORY_MAX = 5
 
 
-def is_in_checkout(directory: str) -> bool:
+def _is_in_checkout(directory: str) -> bool:
     """Whether the directory is in a Git checkout, even one that Git cannot read."""
     for start in (directory, os.path.realpath(directory)):
         *_, top = repository_ancestors(start)
@@ -43,30 +43,43 @@ def _composed(name: str) -> str:
     return unicodedata.normalize("NFC", name)
 
 
-def _names_in_index(directory: str) -> list[str] | None:
+def _names_in_index(directory: str) -> list[str]:
     """What `git ls-files` would print in the directory."""
     directory = os.path.realpath(directory)
     *_, top = repository_ancestors(directory)
-    if (names := git_index.tracked_names(top)) is None:
-        return None
+    names = git_index.tracked_names(top) or []
     prefix = "".join(f"{part}/" for part in pathlib.PurePath(directory).relative_to(top).parts)
     return [name.removeprefix(prefix) for name in names if name.startswith(prefix)]
 
 
+def _tracked_names(directory: str) -> list[str]:
+    try:
+        done = subprocess.run(
+            ["git", "-C", directory, "ls-files", "-z"],
+            env={
+                name: value
+                for name, value in os.environ.items()
+                if name not in _REPOSITORY_VARIABLES
+            },
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            timeout=_TIMEOUT_SECONDS,
+            check=True,
+        )
+    except (OSError, subprocess.SubprocessError):
+        return _names_in_index(directory)
+    return os.fsdecode(done.stdout).split("\0")
+
+
 class Tracking:
-    """A file counts as tracked once it is staged. If neither Git nor its index can be read, no file counts, and `problem` has the cause."""
+    """A file counts as tracked once it is staged. If neither Git nor its index can be read, no file counts."""
 
     def __init__(self) -> None:
-        self.problem = ""
         self._indexes: dict[str, frozenset[str]] = {}
 
     def covers(self, directory: str) -> bool:
-        """Whether tracking decides about the files in this directory. It does not outside a
-        checkout, or in a directory that Git ignores as a whole, such as the output of a build.
-        """
-        return is_in_checkout(directory) and (
-            bool(self._index(directory)) or not self._git(directory, "check-ignore", ".")
-        )
+        """Whether Git tracks any file in this directory."""
+        return bool(self._index(directory))
 
     def tracks(self, directory: str, path: str) -> bool:
         """For a file below `directory`. Git must track both a symbolic link and the file that it leads to."""
@@ -89,44 +102,9 @@ class Tracking:
     def _index(self, directory: str) -> frozenset[str]:
         """The tracked names below the directory."""
         if directory not in self._indexes:
-            names = self._list_files(directory) if is_in_checkout(directory) else []
+            names = _tracked_names(directory) if _is_in_checkout(directory) else []
             self._indexes[directory] = frozenset(_composed(name) for name in names if name)
         return self._indexes[directory]
-
-    def _list_files(self, directory: str) -> list[str]:
-        earlier_problem, self.problem = self.problem, ""
-        names = self._git(directory, "ls-files", "-z").split("\0")
-        if self.problem and (from_index := _names_in_index(directory)) is not None:
-            names, self.problem = from_index, ""
-        self.problem = self.problem or earlier_problem
-        return names
-
-    def _git(self, directory: str, *arguments: str) -> str:
-        """The output, which is empty after a failure."""
-        try:
-            done = subprocess.run(
-                ["git", "-C", directory, *arguments],
-                env={
-                    name: value
-                    for name, value in os.environ.items()
-                    if name not in _REPOSITORY_VARIABLES
-                },
-                stdin=subprocess.DEVNULL,
-                capture_output=True,
-                timeout=_TIMEOUT_SECONDS,
-                check=False,
-            )
-        except FileNotFoundError:
-            self.problem = "the program git is not installed"
-            return ""
-        except (OSError, subprocess.TimeoutExpired) as error:
-            self.problem = str(error)
-            return ""
-        if done.returncode == 0:
-            return os.fsdecode(done.stdout)
-        if message := " ".join(done.stderr.decode(errors="replace").split()):
-            self.problem = message.removeprefix("fatal: ")
-        return ""
 
 
 def summarized(names: Iterable[str]) -> str:
@@ -145,13 +123,7 @@ def summarized(names: Iterable[str]) -> str:
     return ", ".join(shown[:_NAMED_MAX]) + " and more" * (len(shown) > _NAMED_MAX)
 
 
-def untracked_notice(names: Iterable[str], problem: str) -> str:
-    """`problem` is that of `Tracking`."""
-    if problem:
-        return (
-            f"Git cannot list the tracked files, so the bundle lacks {summarized(names)}. To include one, "
-            f"add the line !NAME to .tuttiignore, or fix the cause: {problem}"
-        )
+def untracked_notice(names: Iterable[str]) -> str:
     return (
         f"Git does not track {summarized(names)}, so the bundle lacks them. To include one, "
         "run `git add NAME`, or add the line !NAME to .tuttiignore"

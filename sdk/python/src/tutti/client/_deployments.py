@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, Any
 from tutti._http.blobs import upload
 from tutti._http.protocol import Api, Operation, api_path
 from tutti.client import _plans
-from tutti.errors import ApiError, BadRequest, InvalidDefinition, NotFound, PermissionDenied
+from tutti.errors import BadRequest, InvalidDefinition, NotFound, PermissionDenied
 
 if TYPE_CHECKING:
     from tutti._project.export import Exported
@@ -33,8 +33,6 @@ Json = dict[str, Any]
 
 _TRIGGER_FIELDS = ("time_triggers", "signal_triggers", "start_on")
 _TRIGGER_SWITCHES = ("time_trigger_disabled", "signal_trigger_disabled")
-_REDUNDANT_TRIGGER_FIELDS = {"timezone": "UTC", "run_in_gap": True, "every_minute": True}
-_OLD_SERVERS = ("0.1.", "0.2.")  # Release 0.3.0 reports 0.2.0.
 _PAUSED_VERSIONS_MAX = 100
 _ENVIRONMENT_PREFIX = re.compile(r"^env--[^.]+--[^.]+\.")
 
@@ -55,20 +53,6 @@ def _triggers(workflow: Json) -> Json:
     return triggers and triggers | {"calendar": workflow.get("calendar")}
 
 
-def _are_same_triggers(new: Json, deployed: Json) -> bool:
-    """The package of release 0.3.0 also wrote fields that made no difference, which the server omits."""
-    ours, theirs = new.get("time_triggers", []), deployed.get("time_triggers", [])
-    if len(ours) != len(theirs) or new | {"time_triggers": theirs} != deployed | {
-        "time_triggers": theirs
-    }:
-        return False
-    return all(
-        one.keys() <= other.keys()
-        and _REDUNDANT_TRIGGER_FIELDS | one == _REDUNDANT_TRIGGER_FIELDS | other
-        for one, other in zip(ours, theirs, strict=True)
-    )
-
-
 def notify(*lines: str) -> None:
     for line in lines:
         print(f"tutti: {line}", file=sys.stderr)
@@ -87,25 +71,8 @@ def notify_pushed(notices: list[str], response: Json) -> None:
 def _post_definition(api: Api, definition: Json, **options: object) -> Operation[Any]:
     # After a lost response, the repeated request must not conflict with the first one.
     request_id = uuid.uuid4() if any(value is not None for value in options.values()) else None
-    try:
-        return (
-            yield from _plans.call(
-                api,
-                "POST",
-                api_path("workflows", if_changed=True, request_id=request_id, **options),
-                definition,
-            )
-        )
-    except BadRequest as error:
-        if "tutti" in definition["workflow"] and error.reason != "owner_required":
-            with contextlib.suppress(ApiError):  # The caller may lack the role to read the version.
-                if (yield from api.call("GET", api_path("node")))["version"].startswith(
-                    _OLD_SERVERS
-                ):
-                    error.args = (
-                        f"the server is too old for this package; upgrade it to release 0.4.0 or later. It responded: {error}",
-                    )
-        raise
+    path = api_path("workflows", if_changed=True, request_id=request_id, **options)
+    return _plans.call(api, "POST", path, definition)
 
 
 def _post_with_owner(api: Api, definition: Json, user: str, **options: object) -> Operation[Any]:
@@ -187,11 +154,7 @@ def _push_for_start(api: Api, definition: Json, user: str, notices: list[str]) -
         for name in _TRIGGER_SWITCHES
         if name in properties
     )
-    if (
-        not is_production
-        and _are_same_triggers(_triggers(workflow), triggers)
-        and not (triggers and is_switched)
-    ):
+    if not is_production and _triggers(workflow) == triggers and not (triggers and is_switched):
         return (yield from _push_definition(api, definition, user, notices))
     latest = yield from api.call("GET", api_path("workflows", workflow["id"], "versions", "latest"))
     version = version_of(latest)
@@ -264,9 +227,22 @@ def _preconditions(
     return [*options[:-1], options[-1] | {"expected_version": expected_version}]
 
 
+def check_undecided_files(api: Api, exported: list[Exported]) -> Operation[None]:
+    """Raises if the server is shared, and a bundle has files that nobody has tracked or named."""
+    if not (bundles := [one.bundle for one in exported if one.bundle and one.bundle.undecided]):
+        return
+    from tutti._project.shared_server import check_undecided
+
+    node = {}
+    with contextlib.suppress(PermissionDenied):
+        node = yield from api.call("GET", api_path("node"))
+    check_undecided(bundles[0], node)
+
+
 def plan(
     api: Api, exported: list[Exported], user: str, preconditions: list[Json] | None = None
 ) -> Operation[list[PushPlan]]:
+    yield from check_undecided_files(api, exported)
     plans: list[PushPlan] = []
     for entry, options in zip(
         exported, preconditions or _preconditions(exported, None, None), strict=True
@@ -291,6 +267,8 @@ def push(
     if plans is not None or expected_version is not None:
         # A conflict must be found before the first bundle or subworkflow is stored.
         yield from plan(api, exported, user, preconditions)
+    else:
+        yield from check_undecided_files(api, exported)
     versions: dict[str, int] = {}
     for entry, options in zip(exported, preconditions, strict=True):
         definition = _pinned_definition(entry, versions)

@@ -10,11 +10,15 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
-/** Which files of a directory belong in a bundle: those that the CLI would pack, without the hidden ones. */
+/**
+ * Which files of a directory belong in a bundle: those that the CLI would pack, without the hidden ones. A file must be tracked by Git or
+ * named by .tuttiignore. Where Git tracks nothing, the others are packed as <i>undecided</i>, and must not reach a shared server.
+ */
 final class BundleFiles {
   private static final System.Logger LOG = System.getLogger("tutti.bundle");
   private static final Exclusions EXCLUSIONS = readExclusions();
@@ -24,15 +28,16 @@ final class BundleFiles {
   enum Use { FILES, CLASS_PATH }
 
   /** The resource is a copy of config/bundle_exclusions.json. */
-  private record Exclusions(List<String> generated, List<String> credentials, List<String> reported, List<List<String>> installationMarkers) {}
+  private record Exclusions(List<String> generated, List<String> credentials, List<String> settings, List<List<String>> installationMarkers) {}
 
   private final Path root;
   private final Use use;
   private final IgnoreRules generated;
   private final IgnoreRules credentials;
-  private final IgnoreRules suspicious;
-  private final List<String> reported = new ArrayList<>();
-  private final List<Path> included = new ArrayList<>();
+  private final Set<String> tracked;
+  final List<Path> included = new ArrayList<>();
+  final List<Path> undecided = new ArrayList<>();
+  private final List<String> untracked = new ArrayList<>();
   private final List<String> leftOut = new ArrayList<>();
   private boolean hasIgnored;
 
@@ -41,7 +46,7 @@ final class BundleFiles {
     this.use = use;
     generated = IgnoreRules.NONE.with(root, EXCLUSIONS.generated);
     credentials = IgnoreRules.NONE.with(root, EXCLUSIONS.credentials);
-    suspicious = credentials.with(root, EXCLUSIONS.reported);
+    tracked = use == Use.FILES ? TrackedFiles.below(root) : Set.of();
   }
 
   private static Exclusions readExclusions() {
@@ -53,25 +58,25 @@ final class BundleFiles {
   }
 
   /** Links to files are followed, and links to directories are not. */
-  static List<Path> list(Path root, Use use) throws IOException {
+  static BundleFiles list(Path root, Use use) throws IOException {
     var files = new BundleFiles(root, use);
-    files.visit(root, repositoryRules(root), IgnoreRules.NONE);
+    files.visit(root, repositoryRules(root), IgnoreRules.NONE, outerNamingRules(root));
     if (!files.leftOut.isEmpty()) {
       LOG.log(System.Logger.Level.WARNING, "left out of the bundle of " + root + " as possible credentials, or as generated or ignored files: "
           + listed(files.leftOut) + ". To include one, add the line !NAME to a .tuttiignore file in that directory");
     }
-    if (!files.reported.isEmpty()) {
-      LOG.log(System.Logger.Level.WARNING, "packed in the bundle of " + root + " although they may hold credentials: " + listed(files.reported)
-          + ". Add NAME to a .tuttiignore file in that directory, or !NAME to keep one");
+    if (!files.untracked.isEmpty()) {
+      LOG.log(System.Logger.Level.WARNING, "Git does not track " + listed(files.untracked) + ", so the bundle of " + root
+          + " lacks them. To include one, run `git add NAME`, or add the line !NAME to .tuttiignore");
     }
     if (files.included.isEmpty() && files.hasIgnored) {
       throw new DefinitionException("cannot bundle " + root + ": all its files are ignored. Pass the files themselves, or add a rule such as "
           + "!*.jar to a .tuttiignore file in that directory");
     }
-    return files.included;
+    return files;
   }
 
-  private static String listed(List<String> names) {
+  static String listed(List<String> names) {
     int more = names.size() - NAMED_MAX;
     return String.join(", ", names.stream().limit(NAMED_MAX).toList()) + (more > 0 ? " and " + more + " more" : "");
   }
@@ -100,7 +105,24 @@ final class BundleFiles {
     return rules;
   }
 
-  private void visit(Path directory, IgnoreRules outerGit, IgnoreRules outerOwn) throws IOException {
+  /** The .tuttiignore files above {@code directory} in its repository. They can name files, but exclude none. */
+  private static IgnoreRules outerNamingRules(Path directory) throws IOException {
+    var parents = new ArrayList<Path>();
+    for (Path top = directory; !Files.exists(top.resolve(".git")); parents.add(0, top)) {
+      top = top.getParent();
+      if (top == null) {
+        return IgnoreRules.NONE;
+      }
+    }
+    IgnoreRules rules = IgnoreRules.NONE;
+    for (Path parent : parents) {
+      rules = rules.withFile(parent, ".tuttiignore");
+    }
+    return rules;
+  }
+
+  private void visit(Path directory, IgnoreRules outerGit, IgnoreRules outerOwn, IgnoreRules outerNaming) throws IOException {
+    IgnoreRules naming = outerNaming.withFile(directory, ".tuttiignore");
     IgnoreRules git = outerGit.withFile(directory, ".gitignore");
     IgnoreRules own = outerOwn.withFile(directory, ".tuttiignore");
     List<Path> entries;
@@ -120,15 +142,31 @@ final class BundleFiles {
         leftOut.add(name);
         continue;
       }
-      if (!isNamed && suspicious.ignores(root.resolve(name.toLowerCase(Locale.ROOT)), isDirectory)) {
-        reported.add(name);
-      }
       if (isDirectory) {
-        visit(path, git, own);
+        visit(path, git, own, naming);
       } else if (Files.isRegularFile(path)) {
-        included.add(path);
+        add(path, naming);
       }
     }
+  }
+
+  private void add(Path file, IgnoreRules naming) throws IOException {
+    String name = IgnoreRules.relative(root, file);
+    // A tracked link must not bring in a file that is not tracked.
+    boolean isTracked = tracked.contains(name) && (!Files.isSymbolicLink(file) || TrackedFiles.has(file.toRealPath()));
+    if (use == Use.CLASS_PATH || isTracked || isNamed(file, naming)) {
+      included.add(file);
+    } else if (tracked.isEmpty()) {
+      included.add(file);
+      undecided.add(file);
+    } else {
+      untracked.add(name);
+    }
+  }
+
+  private static boolean isNamed(Path file, IgnoreRules naming) {
+    return EXCLUSIONS.settings.contains(file.getFileName().toString()) || !naming.verdict(file, false).orElse(true)
+        || Stream.iterate(file.getParent(), Objects::nonNull, Path::getParent).anyMatch(above -> naming.includesByName(above, true));
   }
 
   private boolean isLeftOut(Path path, boolean isDirectory, IgnoreRules git) {

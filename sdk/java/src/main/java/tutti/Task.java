@@ -63,6 +63,7 @@ public final class Task extends Step<Task> {
   /**
    * Ships files and directories with the step. They are read now, and appear under their own names in its working directory. A directory is
    * shipped without hidden files, caches, files that usually hold credentials, and what .gitignore and .tuttiignore files exclude.
+   * Its other files must be tracked by Git, or have a line {@code !NAME} in .tuttiignore. Outside Git, a private server also gets the rest.
    */
   public Task bundle(Path... paths) {
     return ship(Bundle.pack(List.of(paths), BundleFiles.Use.FILES));

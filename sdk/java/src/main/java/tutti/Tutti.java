@@ -53,6 +53,7 @@ public final class Tutti {
 
   /** What {@link #push(Workflow)} would do. Changes nothing. */
   public PushPlan planPush(Workflow workflow) {
+    checkUndecidedFiles(workflow);
     return Plans.read(postDefinition(workflow.definition(), "&" + Plans.dryRun(transport)), PushPlan.class);
   }
 
@@ -63,9 +64,19 @@ public final class Tutti {
 
   private Deployment deploy(Workflow workflow, String query) {
     JsonObject definition = workflow.definition();
+    checkUndecidedFiles(workflow);
     workflow.bundles.values().forEach(bundle -> upload(workflow.id(), bundle));
     JsonObject metadata = Json.child(Json.child(postDefinition(definition, query), "workflow_definition"), "metadata");
     return new Deployment(transport, workflow.id(), Json.string(metadata, "workflow_version_id"));
+  }
+
+  private void checkUndecidedFiles(Workflow workflow) {
+    var names = workflow.bundles.values().stream().flatMap(bundle -> bundle.undecided().stream()).map(String::valueOf).distinct().toList();
+    if (!names.isEmpty() && TrackedFiles.isShared(transport)) {
+      throw new DefinitionException("the server is shared, so others could download these files, which Git does not track: " + BundleFiles.listed(names)
+          + ". Run `git add` in a checkout for those that steps need. Or list each in a .tuttiignore file beside it: !NAME uploads a file or "
+          + "directory, and NAME leaves it out");
+    }
   }
 
   private JsonObject postDefinition(JsonObject definition, String query) {
@@ -75,19 +86,10 @@ public final class Tutti {
     } catch (ApiException.BadRequest error) {
       // Only a new workflow on a server without authentication needs an owner. Any other push must not change it.
       if (!error.reason().equals("owner_required")) {
-        throw isOldServer() ? error.explained("the server is too old for this library; upgrade it to release 0.4.0 or later.") : error;
+        throw error;
       }
       Json.child(definition, "properties").addProperty("owner", transport.user.isEmpty() ? "anonymous" : transport.user);
       return transport.call("POST", path, definition);
-    }
-  }
-
-  /** Release 0.3.0 reports the version 0.2.0. */
-  private boolean isOldServer() {
-    try {
-      return Json.string(transport.get("/node"), "version").matches("0\\.[12]\\..*");
-    } catch (TuttiException error) {
-      return false; // The caller may lack the role to read the version.
     }
   }
 
@@ -153,11 +155,7 @@ public final class Tutti {
 
   /** Sends a signal event, whose parameters are strings and integers. An event with the same name and parameters counts once. */
   public void signal(String name, Map<String, ?> params) {
-    try {
-      signal(name, params, null, null);
-    } catch (ApiException.Conflict duplicate) {
-      // Release 0.4.0 reports a repeat in this way.
-    }
+    signal(name, params, null, null);
   }
 
   /** Sends a signal event. If it has a request ID, that identifies it instead of its parameters. The last two arguments can be null. */

@@ -184,9 +184,9 @@ class BuilderTest {
     var messages = new ArrayList<String>();
     var logger = java.util.logging.Logger.getLogger("tutti.bundle");
     logger.setFilter(entry -> messages.add(entry.getMessage()));
-    assertEquals(1, BundleFiles.list(directory, Use.FILES).size());
+    assertEquals(1, BundleFiles.list(directory, Use.FILES).included.size());
     Files.writeString(directory.resolve(".tuttiignore"), "!app.jar\n!trust.jks\n");
-    assertEquals(3, BundleFiles.list(directory, Use.FILES).size());
+    assertEquals(3, BundleFiles.list(directory, Use.FILES).included.size());
     logger.setFilter(null);
     assertEquals(1, messages.size());
     assertTrue(messages.get(0).contains(": app.jar, trust.jks. To include one, add the line !NAME"), messages.get(0));
@@ -199,9 +199,9 @@ class BuilderTest {
     Path classes = Files.createDirectories(directory.resolve("target/classes"));
     Path main = Files.writeString(classes.resolve("Main.class"), "");
     Files.writeString(classes.resolve("server.key"), "secret");
-    assertEquals(List.of(main), BundleFiles.list(classes, Use.CLASS_PATH));
+    assertEquals(List.of(main), BundleFiles.list(classes, Use.CLASS_PATH).included);
     Workflow.named("classes").jar("main", Jar.of(classes).mainClass("Main"));
-    assertEquals(List.of(main), BundleFiles.list(classes, Use.FILES));
+    assertEquals(List.of(main), BundleFiles.list(classes, Use.FILES).included);
     Files.writeString(directory.resolve(".gitignore"), "*.class\n");
     assertTrue(assertThrows(DefinitionException.class, () -> BundleFiles.list(classes, Use.FILES)).getMessage().contains(".tuttiignore"));
   }
