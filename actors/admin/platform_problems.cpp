@@ -59,7 +59,7 @@ boost::json::array platform_problems::current() {
                 problem.age_ms == 0 ? 0 : wall_ms() - problem.age_ms);
   for (const auto& expiry : checkup_.expiring(polled->responses))
     add_problem(found, "expiry", expiry.subject, expiry.message + "; " + expiry.remedy,
-                "tutti doctor");
+                "tutti admin doctor");
   // Both read shard 0, and would only wait for it.
   if (std::ranges::none_of(polled->health.outages, [](const cluster::outage& outage) {
         return outage.shards.front() == 0;

@@ -9,9 +9,9 @@
 
 // The table of options whose defaults suit a first try, but not production. Each rule says when the
 // option is unsafe, what the risk is, and either the safe value or advice. `--profile production`
-// applies the safe values, except where the operator has set the option, and `tutti doctor` reports
-// what is still unsafe. Both use this table, so the profile cannot choose a value that the doctor
-// objects to.
+// applies the safe values, except where the operator has set the option, and `tutti admin doctor`
+// reports what is still unsafe. Both use this table, so the profile cannot choose a value that the
+// doctor objects to.
 namespace tutti::config {
 
 namespace {

@@ -6,7 +6,7 @@
 #include <span>
 
 /// The options whose defaults suit a trial, but not production. The profile sets those that have
-/// one safe value, and `tutti doctor` reports those that are still unsafe.
+/// one safe value, and `tutti admin doctor` reports those that are still unsafe.
 namespace tutti::config {
 
 struct safety_rule {

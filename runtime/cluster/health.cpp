@@ -226,7 +226,7 @@ void add_member_problems(const observed_member& member, const observation& seen,
                             .subject = name,
                             .message = std::move(warning),
                             .remedy = clock_remedy(member.clock.state),
-                            .command = "tutti doctor"});
+                            .command = "tutti admin doctor"});
 }
 
 problem link_problem(const broken_link& link) {

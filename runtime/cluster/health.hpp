@@ -61,7 +61,7 @@ struct outage {
 /// A fault that needs an operator.
 struct problem {
   std::string_view kind{};  ///< as in `GET /attention`
-  std::string_view check{}; ///< the name in `tutti doctor`; empty if that leaves it out
+  std::string_view check{}; ///< the name in `tutti admin doctor`; empty if that leaves it out
   std::string subject{};
   std::string message{};
   std::string remedy{};

@@ -84,7 +84,8 @@ status add_queue_remedy(json::object& out, const shard_reader& from, const run_n
     offer_resume(out, id);
   else if (strategy && strategy->rule == model::run_rule::strict_sequential
            && (*state)->blocking_failures > 0)
-    offer(out, "unblock " + id, "Unblock", "PUT", "/api/v3/workflows/" + id + "/actions/unblock");
+    offer(out, "workflow acknowledge " + id, "Unblock", "PUT",
+          "/api/v3/workflows/" + id + "/actions/unblock");
   return unit{};
 }
 
@@ -196,9 +197,9 @@ status add_step_remedy(json::object& out, const shard_reader& from, const run_vi
   else if (!attempt.hook_params.empty())
     return unit{}; // A hook cannot be skipped or restarted.
   else if (attempt.is_rescheduled())
-    offer(out, "retry " + words, "Call now", "PUT", actions + "retry");
+    offer(out, "step retry " + words, "Call now", "PUT", actions + "retry");
   else if (why.waits_for == "retry")
-    offer(out, "retry " + words, "Retry now", "PUT", actions + "retry");
+    offer(out, "step retry " + words, "Retry now", "PUT", actions + "retry");
   else if (model::is_terminal(now) && !model::is_complete(now))
     offer_restart_with_fix(out, from, view, words, actions + "restart");
   return unit{};
@@ -223,11 +224,19 @@ void rename_in_command(json::object& out, const std::string& id, const std::stri
   if (renamed_to.empty() || !out.contains("command"))
     return;
   std::string command{out["command"].as_string()};
-  // A command is `tutti VERB WORKFLOW...`, so the ID is its third word.
-  const auto operand = command.find(' ', command.find(' ') + 1) + 1;
-  if (!command.starts_with("tutti signal ")
-      && command.substr(operand, command.find_first_of(" /", operand) - operand) == id)
-    out["command"] = text(command.replace(operand, id.size(), renamed_to));
+  if (command.starts_with("tutti signal ") || command.starts_with("tutti limit "))
+    return;
+  // A command is `tutti [NOUN] VERB WORKFLOW...`, and `&&` may join several.
+  const auto has_noun = command.starts_with("tutti step ")
+                        || command.starts_with("tutti workflow ");
+  for (std::size_t start = 0; start != std::string::npos;
+       start = command.find("tutti ", command.find(" && ", start))) {
+    for (auto words = has_noun ? 3 : 2; words > 0; --words)
+      start = std::min(command.find(' ', start), command.size() - 1) + 1;
+    if (command.substr(start, command.find_first_of(" /", start) - start) == id)
+      command.replace(start, id.size(), renamed_to);
+  }
+  out["command"] = text(command);
 }
 
 std::int64_t other_version_id(const shard_reader& from, const run_view& run) {
@@ -255,13 +264,14 @@ void offer_restart(json::object& out, const shard_reader& from, const run_view& 
 }
 
 void offer_resume(json::object& out, const std::string& workflow_id) {
-  offer(out, "resume " + workflow_id, "Resume", "PUT",
+  offer(out, "workflow resume " + workflow_id, "Resume", "PUT",
         "/api/v3/workflows/" + workflow_id + "/actions/resume");
 }
 
 void offer_resume(json::object& out, const entity_id& step, std::int64_t attempt) {
   const auto instance = std::to_string(step.instance_id);
-  offer(out, "resume " + step.workflow_id + " " + instance + " " + step.step_id, "Resume", "PUT",
+  offer(out, "step resume " + step.workflow_id + " " + instance + " " + step.step_id, "Resume",
+        "PUT",
         "/api/v3/workflows/steps/breakpoints/" + step.workflow_id + "/instances/" + instance
           + "/runs/" + std::to_string(step.run_id) + "/steps/" + step.step_id + "/attempts/"
           + std::to_string(attempt) + "/actions/resume");

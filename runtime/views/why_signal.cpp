@@ -62,7 +62,7 @@ std::string advice_text(const model::signal_dependency& x) {
 std::string signal_command(const step_state& attempt) {
   for (const auto& x : *attempt.dependencies->dependencies)
     if (x.status == model::signal_match_status::pending)
-      return model::name_flaw(x.name) ? "" : "signal " + command_text(x);
+      return model::name_flaw(x.name) ? "" : "signal send " + command_text(x);
   return {};
 }
 

@@ -10,8 +10,8 @@
 #include <algorithm>
 #include <array>
 
-// The rules of `tutti doctor`: they turn the facts from checkup.cpp into findings, each with a
-// subject, a risk and a remedy. They cover expiring certificates and tokens, unsafe options, too
+// The rules of `tutti admin doctor`: they turn the facts from checkup.cpp into findings, each with
+// a subject, a risk and a remedy. They cover expiring certificates and tokens, unsafe options, too
 // few replicas, and CAs that should be rotated or whose rotation is incomplete. A member or record
 // that could not be read is a finding too (`unchecked`), so that missing facts never look like a
 // healthy cluster.

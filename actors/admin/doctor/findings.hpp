@@ -6,7 +6,7 @@
 #include "runtime/cluster/health.hpp"
 #include "runtime/cluster/membership.hpp"
 
-/// The rules of `tutti doctor`, as pure functions. Times are ms since the epoch.
+/// The rules of `tutti admin doctor`, as pure functions. Times are ms since the epoch.
 namespace tutti::doctor {
 
 /// A certificate or token that ends. Sent: append fields only.

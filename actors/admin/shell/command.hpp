@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-/// The node's side of `tutti shell`.
+/// The node's side of `tutti admin shell`.
 namespace tutti::shell {
 
 struct context;

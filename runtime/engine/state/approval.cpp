@@ -29,9 +29,8 @@ result<std::optional<open_approval>> read_open_approval(const row_reader& reader
 }
 
 std::string approve_command(const entity_id& step, bool is_for_later) {
-  // The field `command` keeps the spelling that older clients can run.
-  return fmt::format("tutti {} {} {} {}{}", is_for_later ? "step approve" : "approve",
-                     step.workflow_id, step.instance_id, step.step_id,
+  return fmt::format("tutti step approve {} {} {}{}", step.workflow_id, step.instance_id,
+                     step.step_id,
                      is_for_later || step.run_id > 1 ? fmt::format(" --run {}", step.run_id) : "");
 }
 

@@ -54,7 +54,7 @@ std::string open_approval_key(const entity_id& step);
 result<std::optional<open_approval>> read_open_approval(const row_reader& reader,
                                                         const entity_id& step);
 
-/// `tutti approve ...`. It names the run after a restart, or if it may be read after one.
+/// `tutti step approve ...`. It names the run after a restart, or if it may be read after one.
 std::string approve_command(const entity_id& step, bool is_for_later = false);
 
 /// The error for an answer to a step that does not wait for one.

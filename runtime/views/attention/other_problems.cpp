@@ -107,7 +107,7 @@ void add_late_signals(attention_list& list) {
                               {"subject", signal},
                               {"since", late->since},
                               {"message", late->message},
-                              {"command", "tutti partitions " + shell_operand(signal)}});
+                              {"command", "tutti signal partitions " + shell_operand(signal)}});
     return true;
   });
 }

@@ -308,7 +308,7 @@ private:
           {"reason", text(wait_reason::signal)},
           {"fields", json::object{}},
           {"message", text("it was due at " + *properties.due + ", and no signal has started it")},
-          {"command", text("tutti lineage workflow:" + state.workflow_id)}});
+          {"command", text("tutti signal lineage workflow:" + state.workflow_id)}});
   }
 
   /// Reports a calendar that is about to run out. Only the first of the workflows with the same

@@ -87,7 +87,7 @@ DAG = Table(
         "access_control": "Use tutti role grant",
         "allowed_run_types": "Limit who has the run role",
         "deadline": "Use dagrun_timeout with on_failure_callback",
-        "max_consecutive_failed_dag_runs": "The schedule continues after failures, which tutti attention lists",
+        "max_consecutive_failed_dag_runs": "The schedule continues after failures, which tutti status lists",
     },
     rejected={"_concurrency": "Use max_active_tasks"},
 )
