@@ -88,7 +88,7 @@ def check(cluster: Deployment, required: list[tuple[str, str]], excused: set[Run
         active := json.loads(cluster.any("GET", "/api/v3/instances")[1])["elements"]
     ) and time.monotonic() < deadline:
         time.sleep(0.2)
-    cluster.tutti("verify")
+    cluster.tutti("admin", "verify")
     return problems + [f"still active: {run}" for run in active]
 
 
@@ -108,8 +108,10 @@ def restore_after_faults(args: argparse.Namespace, folder: str) -> dict[str, Any
     result: dict[str, Any] = {"starts": len(load.history), "problems": []}
     for size in (1, 3):
         with Deployment(args.bin, os.path.join(folder, f"restored{size}"), [], size) as new:
-            new.tutti("verify", place)
-            restored = new.tutti("restore", "--from", place, "--data", new.first_directory())
+            new.tutti("admin", "verify", place)
+            restored = new.tutti(
+                "admin", "restore", "--from", place, "--data", new.first_directory()
+            )
             mark = restored["time"] / 1000 - time.time() + time.monotonic()
             required = [
                 (name, request) for name, request, *_, answered in load.history if answered < mark
@@ -142,7 +144,9 @@ def recover_from_survivor(args: argparse.Namespace, folder: str) -> dict[str, An
         destroy(old, load)
     with Deployment(args.bin, os.path.join(folder, "new"), [], 3) as new:
         began = time.monotonic()
-        report = new.tutti("recover", "--from", survivor.folder, "--data", new.first_directory())
+        report = new.tutti(
+            "admin", "recover", "--from", survivor.folder, "--data", new.first_directory()
+        )
         new.grow(1)
         new.tutti("cluster", "resume")
         serving = time.monotonic() - began

@@ -102,7 +102,9 @@ def upgrade_with_hold(cluster: Deployment, args: argparse.Namespace, dice: rando
     backups = os.path.join(cluster.folder, "backups")
     cluster.tutti("backup", "--to", backups)
     subprocess.run(
-        [os.path.join(args.old, "tutti"), "verify", backups], check=True, stdout=subprocess.DEVNULL
+        [os.path.join(args.old, "tutti"), "admin", "verify", backups],
+        check=True,
+        stdout=subprocess.DEVNULL,
     )
     for directory in (args.old, args.bin):
         for index in dice.sample(range(count), count):
@@ -163,7 +165,7 @@ def upgrade(cluster: Deployment, args: argparse.Namespace, scenario: str) -> lis
         load.errors + readers.found + history.check(cluster, load.history, patience=180)
     )
     problems += history.check_effects(effects.read_text().splitlines())
-    cluster.tutti("verify")
+    cluster.tutti("admin", "verify")
     assert not is_held(cluster)
     for node in cluster.nodes:
         check_no_rollback(node, args.old)

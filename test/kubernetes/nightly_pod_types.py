@@ -135,7 +135,7 @@ def outputs_of(node, step="a", name="work"):
         300,
     )
     assert node.get(f"{path}/status")["status"] == "SUCCEEDED", node.tutti(
-        "errors", name, "latest", "-o", "text", code=None
+        "run", "errors", name, "latest", "-o", "text", code=None
     ).stdout
     return node.get(f"{path}/steps/{step}/outputs")["outputs"]
 
@@ -229,7 +229,7 @@ def test_a_larger_pod_resumes_and_gets_cache_hits(start_node, space):
     def resumes(**pod):
         push(**pod)
         node.tutti("restart", "pod", 1, "--version", "latest")
-        return node.tutti("watch", "pod", 1, code=None).returncode == 0
+        return node.tutti("run", "watch", "pod", 1, code=None).returncode == 0
 
     node = start_node(*space.node_options(), "--shards", 2, kind=LoginNode)
     push(env={"RATE": "1"})

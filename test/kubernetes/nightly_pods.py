@@ -409,7 +409,8 @@ def test_a_pod_meets_restricted_pod_security_and_calls_the_api(start_node, tmp_p
         run = Run(
             node,
             pod_job(
-                "id -u > /tmp/user; cat /tmp/user; tutti signal from.pod > /dev/null", pod=read_only
+                "id -u > /tmp/user; cat /tmp/user; tutti signal send from.pod > /dev/null",
+                pod=read_only,
             ),
         ).succeeded()
         assert run.log() == "1000\n"

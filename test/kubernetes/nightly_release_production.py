@@ -30,7 +30,8 @@ def test_a_production_release_keeps_its_settings_and_executors_through_a_ca_rota
 ):
     def checks():
         return {
-            finding["check"] for finding in json.loads(release.tutti("doctor", code=1))["findings"]
+            finding["check"]
+            for finding in json.loads(release.tutti("admin", "doctor", code=1))["findings"]
         }
 
     release = Release(space, tmp_path)
@@ -59,7 +60,7 @@ def test_a_production_release_keeps_its_settings_and_executors_through_a_ca_rota
             settings
         )
         assert found == {"backup-to", "kubernetes-namespace", "tls-cert"}, release.tutti(
-            "doctor", "-o", "text", code=1
+            "admin", "doctor", "-o", "text", code=1
         )
         eventually(lambda: checks() - {"ca"} == found, PATIENCE)
     finally:

@@ -4,7 +4,7 @@
     tools/bench/admin_shell.py [--bin build/release/bin] [--steps-per-s 10000] [--rounds 36]
 
 The node runs chains of ten steps at a steady rate. Each round has three periods of half a second: nobody looks; all
-commands are given once through a running `tutti shell`; four traces run. The cost is the growth of the node's processor
+commands are given once through a running `tutti admin shell`; four traces run. The cost is the growth of the node's processor
 time for each step, divided down to one command a second or one trace: those alone would be lost in the noise.
 Prints one JSON object.
 """
@@ -112,7 +112,7 @@ def steady_load(node: nodes.Node, steps_per_s: int) -> Iterator[None]:
 class Shell:
     def __init__(self, program: str, node: nodes.Node) -> None:
         self.process: Any = subprocess.Popen(
-            [program, "shell", "--data", node.folder],
+            [program, "admin", "shell", "--data", node.folder],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,

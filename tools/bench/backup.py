@@ -280,6 +280,7 @@ def measure_lag(args: argparse.Namespace, folder: str) -> dict[str, Any]:
         }.items():
             with measured(name):
                 restored = node.tutti(
+                    "admin",
                     "restore",
                     "--from",
                     BACKUPS,
@@ -315,7 +316,7 @@ def measure_restore(args: argparse.Namespace, folder: str) -> dict[str, Any]:
     for size in args.nodes:
         with Deployment(args.bin, os.path.join(folder, f"restored{size}"), [], size) as target:
             began = time.monotonic()
-            target.tutti("restore", "--from", place, "--data", target.first_directory())
+            target.tutti("admin", "restore", "--from", place, "--data", target.first_directory())
             target.grow(1)
             target.tutti("cluster", "resume")
             serving = time.monotonic() - began
@@ -323,7 +324,7 @@ def measure_restore(args: argparse.Namespace, folder: str) -> dict[str, Any]:
             result[f"nodes_{size}"] = {
                 "serving_s": round(serving, 1),
                 "replicated_s": round(time.monotonic() - began, 1),
-                "verified_replicas": target.tutti("verify")["replicas"],
+                "verified_replicas": target.tutti("admin", "verify")["replicas"],
             }
             target.require_successes(load)
             for name, _, instance, *_ in load.history[-100:]:

@@ -25,7 +25,7 @@ CASES = {
     "run, no-op": ("run {id}", None),
     "run": ("run {id}", 0.3),
     "run --watch": ("run {id} --watch", 0.3),
-    "watch": ("watch {id} 1", 0.3),
+    "watch": ("run watch {id} 1", 0.3),
     "logs --follow": ("logs {id} 1 work --follow", 0.3),
     "backfill --wait": ("backfill {id} --from 2020-01-01 --to 2020-01-03 --wait", 0.1),
 }

@@ -37,7 +37,7 @@ import verdict
 CONNECTIONS = 48
 STALL_S = 300
 CHAIN_STEPS = 10
-COMMANDS = ["ps", "runs", "failed", "attention", "starts"]
+COMMANDS = ["runs --active", "runs", "runs --failed", "status", "workflow upcoming"]
 SCHEDULED = 'scheduling_delay_seconds_count{trigger="time"}'
 SUCCEEDED = 'runs_ended_total{status="succeeded"}'
 MEMORY_GOAL_MB = 1500

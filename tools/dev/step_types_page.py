@@ -75,7 +75,9 @@ def section(step_type: Spec) -> str:
 
 
 def updated_page(tutti: str) -> str:
-    schema = json.loads(subprocess.run([tutti, "schema"], capture_output=True, check=True).stdout)
+    schema = json.loads(
+        subprocess.run([tutti, "workflow", "schema"], capture_output=True, check=True).stdout
+    )
     catalog = schema["definitions"]["stepTypes"]["const"]
     page = PAGE.read_text()
     blocks = {step_type["name"]: section(step_type) for step_type in catalog["types"]}

@@ -156,6 +156,7 @@ def restore(location: str) -> None:
     subprocess.run(
         [
             "tutti",
+            "admin",
             "restore",
             "-o",
             "text",
@@ -171,7 +172,8 @@ def recover() -> None:
     if is_member():
         shutil.rmtree(recovered, ignore_errors=True)
         subprocess.run(
-            ["tutti", "recover", "-o", "text", "--from", DATA, "--data", recovered], check=True
+            ["tutti", "admin", "recover", "-o", "text", "--from", DATA, "--data", recovered],
+            check=True,
         )
         DATA.rename(DATA.with_name(f"{DATA.name}.before-recovery-{int(time.time())}"))
     if recovered.exists():
