@@ -12,7 +12,7 @@ from harness import BIN, PATIENCE
 
 
 def shell_workflow(name: str, script: str) -> str:
-    return f"workflow: {{id: {name}, owner: ana, jobs: [job: {{id: a, type: shell, script: '{script}'}}]}}"
+    return f"tutti: 2\nworkflow: {{id: {name}, owner: ana, jobs: [job: {{id: a, type: shell, script: '{script}'}}]}}"
 
 
 def is_alive(process: str) -> bool:

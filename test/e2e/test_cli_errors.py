@@ -40,8 +40,8 @@ def test_rejected_actions_show_no_internal_phrases(node):
         ("run", "done", "-p", "workflow_id=x"),
         ("stop", "done", 1, "a"),
         ("restart", "done", 1, "b"),
-        ("resume", "done", 1, "a"),
-        ("break", "done", "b"),
+        ("step", "resume", "done", 1, "a"),
+        ("step", "break", "done", "b"),
     ]:
         printed = node.tutti(*words, code=4).stderr
         assert not INTERNALS.search(printed), printed
@@ -90,7 +90,7 @@ def test_a_failed_expression_shows_no_java_exception(node):
     ).stdout
     printed += "".join(
         node.tutti(*words, "-o", "text").stdout
-        for words in (("errors", "divide"), ("why", "divide"))
+        for words in (("run", "errors", "divide"), ("why", "divide"))
     )
     timeline = node.tutti("get", "divide", 1, "a", "-o", "text").stdout.partition("Timeline")[2]
     assert "by zero" in timeline

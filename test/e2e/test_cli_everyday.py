@@ -97,8 +97,8 @@ def test_a_workflow_is_rolled_back_disabled_enabled_and_deleted(node):
     node.tutti("status", "life", code=4)
 
 
-@pytest.mark.parametrize("line", ["run scripted --detach -p note=1", "signal send"])
-def test_a_script_on_a_terminal_is_not_asked_about_a_released_command(node, line):
+def test_a_script_on_a_terminal_is_not_asked_about_a_new_parameter(node):
+    line = "run scripted --detach -p note=1"
     node.push(flow("scripted"))
     shell = ("setsid", "--ctty", "sh", "-c")
     assert "[y/N]" not in on_terminal(
@@ -148,7 +148,7 @@ def test_every_printed_address_names_its_attempt(node):
         "orders/1.1",
     ]
     link = node.tutti("get", "orders/1.1", "--web").stdout.strip()
-    for address in ["orders/1.1", "orders/1/1", "orders/1 run 1", link, f"{link}/load?tab=log"]:
+    for address in ["orders/1.1", "orders/1/1", link, f"{link}/load?tab=log"]:
         assert output(node, "get", address)["workflow_run_id"] == 1
     assert output(node, "why", "orders/1.1")["status"] == "FAILED"
     assert len(output(node, "run", "errors", "orders/1.1")["steps"]) == 1

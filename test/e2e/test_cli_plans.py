@@ -2,19 +2,16 @@
 
 import json
 import re
-import subprocess
 
 import pytest
-from harness import BIN, PATIENCE, Node
-from login_harness import clean_environment
-from old_server import OldServer
+from harness import Node
 from operations_harness import summary
 from test_plans import start_mixed_run, statuses
 
 ORDERS = """workflow:
   id: orders
   owner: ana
-  target: prod
+  params: {target: prod}
   jobs:
     - job: {id: extract, type: noop}
     - job: {id: load, type: shell, script: "test $target = staging", retry: {errors: 0}, needs: [extract]}
@@ -40,12 +37,12 @@ def test_each_action_prints_its_plan_and_changes_nothing(node):
     instance, before = start_mixed_run(node, "mixed")
     for words, line in [
         ("restart mixed 1 pay", r"pay +FATALLY_FAILED +RUN"),
-        ("retry mixed 1 flaky", r"flaky +USER_FAILED +RUN"),
+        ("step retry mixed 1 flaky", r"flaky +USER_FAILED +RUN"),
         ("restart mixed 1 each --failed", r"runs 1 iteration \(2\), keeps 2 iterations \(1, 3\)"),
         ("restart mixed 1 each[i=2] -p i=3", r"In step each|work +FATALLY_FAILED +RUN"),
-        ("skip mixed 1 pay", r"pay +FATALLY_FAILED +SKIP"),
+        ("step skip mixed 1 pay", r"pay +FATALLY_FAILED +SKIP"),
         ("stop mixed 1 wait", r"wait +RUNNING +STOP"),
-        ("kill mixed 1", r"wait +RUNNING +STOP"),
+        ("stop --kill mixed 1", r"wait +RUNNING +STOP"),
         ("stop mixed --all", "Stops mixed/1"),
     ]:
         assert re.search(line, shown(node, *words.split())), words
@@ -85,7 +82,7 @@ def test_the_dry_run_of_a_directory_stores_no_workflow_bundle_or_connection(node
     (tmp_path / "code").mkdir()
     (tmp_path / "code/run.sh").write_text("true")
     (tmp_path / "a.yaml").write_text(
-        "workflow: {id: packed, owner: ana, jobs: [job: {id: a, type: shell, script: sh run.sh, bundle: {dir: code}}]}"
+        "tutti: 2\nworkflow: {id: packed, owner: ana, jobs: [job: {id: a, type: shell, script: sh run.sh, bundle: {dir: code}}]}"
     )
     (tmp_path / "b.yaml").write_text("connection: {name: shop, url: 'sqlite:////tmp/shop.db'}")
     text = shown(node, "push", tmp_path)
@@ -98,50 +95,3 @@ def test_the_dry_run_of_a_directory_stores_no_workflow_bundle_or_connection(node
     single = shown(node, "push", tmp_path / "a.yaml")
     assert "must be uploaded" in single
     node.tutti("push", tmp_path / "a.yaml", *plan_of(single))
-
-
-@pytest.mark.parametrize("is_mixed_cluster", [False, True])
-def test_an_old_server_gets_no_dry_run_and_no_precondition(tmp_path, is_mixed_cluster):
-    (tmp_path / "a.yaml").write_text(ORDERS)
-    calls = "".join(
-        json.dumps(
-            {
-                "jsonrpc": "2.0",
-                "id": 1,
-                "method": "tools/call",
-                "params": {
-                    "name": name,
-                    "arguments": {"workflow": "a", "instance": 1, "dry_run": True},
-                },
-            }
-        )
-        + "\n"
-        for name in ("restart_run", "stop_run")
-    )
-    with OldServer(is_mixed_cluster) as server:
-        for words in (
-            "restart a 1 --dry-run",
-            "restart a 1 b --expected-run 1",
-            "retry a 1 b --dry-run",
-            "skip a 1 b --plan x",
-            "stop a 1 --dry-run",
-            "kill a --all --dry-run",
-            "push a.yaml --dry-run",
-            "push a.yaml --expected-version 0",
-            "bulk restart a/1/1 --dry-run",
-            "mcp --allow-write",
-        ):
-            done = subprocess.run(
-                [BIN / "tutti", *words.split()],
-                cwd=tmp_path,
-                env=clean_environment(tmp_path, TUTTI_SERVER=server.url),
-                input=calls,
-                capture_output=True,
-                text=True,
-                timeout=PATIENCE,
-                check=False,
-            )
-            assert (done.returncode, (done.stdout + done.stderr).count("too old")) == (
-                (0, 2) if "mcp" in words else (4, 1)
-            ), done
-        assert server.changes == []

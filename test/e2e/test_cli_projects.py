@@ -4,6 +4,7 @@ import json
 import os
 import subprocess
 import sys
+import venv
 
 import pytest
 from harness import BIN, PATIENCE, ROOT
@@ -39,7 +40,8 @@ def parent() -> None:
     child()
 """
 
-BUNDLED = """workflow:
+BUNDLED = """tutti: 2
+workflow:
   id: bundled
   owner: ana
   jobs:
@@ -103,8 +105,8 @@ def test_errors_shows_the_traceback_of_a_step_and_of_each_cause(node, project):
 
 
 def test_a_file_with_several_workflows_needs_a_name_to_run_or_convert(project):
-    for command in ("run", "convert"):
-        assert "flow.py:many" in tutti(project, command, "flow.py", code=2).stderr
+    for command in (["run"], ["workflow", "convert"]):
+        assert "flow.py:many" in tutti(project, *command, "flow.py", code=2).stderr
     assert (
         json.loads(tutti(project, "workflow", "convert", "flow.py:many", "--to", "json").stdout)[
             "workflow"
@@ -135,7 +137,7 @@ def test_an_error_in_a_python_file_is_an_invalid_definition(project):
 
 
 def make_interpreter(environment):
-    """An interpreter without any package."""
+    """An interpreter that has no package, and ignores the built-in SDK."""
     python = environment / "bin/python"
     python.parent.mkdir(parents=True)
     python.write_text(f'#!/bin/sh\nexec {sys.executable} -I -S "$@"\n')
@@ -159,6 +161,19 @@ def test_the_interpreter_is_the_named_one_then_the_active_one_then_the_project_s
         "cannot run the Python interpreter"
         in tutti(project, "validate", "flow.py", code=2, TUTTI_PYTHON="/absent").stderr
     )
+
+
+def test_commands_use_the_built_in_sdk_if_the_interpreter_has_none(node, project):
+    venv.create(project / ".venv", symlinks=True)
+    bare = {"PYTHONPATH": "", "TUTTI_SERVER": node.url}
+    tutti(project, "validate", "flow.py", **bare)
+    tutti(project, "push", ".", **bare)
+    assert "0.25" in tutti(project, "run", "flow.py:single", **bare).stdout
+    assert "0.25" in tutti(project, "debug", "single", 1, "invert", **bare).stdout
+    (project / "flow.py").write_text("import tutti\nraise ValueError('at import')\n")
+    printed = tutti(project, "push", "flow.py", code=4, **bare).stderr
+    assert "ValueError: at import" in printed and "not installed" not in printed
+    assert not any(project.glob(".venv/lib/*/site-packages/*"))
 
 
 def test_a_bundle_is_uploaded_and_the_files_of_its_run_are_downloaded(node, project):
@@ -211,3 +226,39 @@ def test_a_large_result_is_printed_like_a_small_one(project, node, annotation, u
             json.loads(summary["result"]) if annotation == "list[dict]" else summary["result"]
         ) == unit * count
         assert ("result_reference" in summary) == (count > 1)
+
+
+def write_noop_project(directory, name, *ids):
+    (directory / "flow.py").unlink()
+    (directory / "tutti.yaml").write_text(f"project: {{name: {name}}}")
+    for one in ids:
+        (directory / f"{one}.yaml").write_text(
+            f"tutti: 2\nworkflow: {{id: {name}.{one}, jobs: [job: {{id: x, type: noop}}]}}"
+        )
+
+
+def test_an_empty_variable_does_not_prune_production(node, project):
+    write_noop_project(project, "shop", "a", "b")
+    node.tutti("push", project)
+    (project / "b.yaml").unlink()
+    push = ("push", ".", "--prune", "-s", node.url)
+    assert "TUTTI_ENV is empty" in tutti(project, *push, code=2, TUTTI_ENV="").stderr
+    assert "shop.b" in tutti(project, *push, "--dry-run", TUTTI_ENV="").stdout
+    assert node.get("/workflows/shop.b/overview")["active_version_id"] == 1
+
+
+@pytest.mark.parametrize(
+    ("name", "works"), [("production", True), ("PROD", True), ("staging", False)]
+)
+def test_a_variable_that_names_production_selects_no_environment(node, project, name, works):
+    file = node.file("workflow: {id: plain, jobs: [job: {id: a, type: noop}]}")
+    for words in (["runs"], ["run", file]):
+        done = tutti(project, *words, "-s", node.url, code=0 if works else 4, TUTTI_ENV=name)
+        assert works or "unset TUTTI_ENV" in done.stderr
+
+
+def test_an_environment_can_be_named_like_production(node, project):
+    write_noop_project(project, "named", "flow")
+    node.tutti("push", project)
+    assert "omit --env" in node.tutti("push", project, "--env", "prod").stderr
+    assert "env--named--prod" in node.tutti("run", "named.flow", "--env", "prod").stdout

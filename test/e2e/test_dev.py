@@ -9,7 +9,7 @@ import sys
 
 import pytest
 from dev_server import DevServer, is_alive, run_on_terminal, shell_workflow
-from harness import ROOT, eventually
+from harness import ROOT, eventually, free_address
 
 
 @pytest.fixture
@@ -117,7 +117,7 @@ def test_a_stop_ends_the_steps_and_the_next_start_keeps_the_runs_and_avoids_a_bu
 def test_a_project_runs_with_its_test_values_if_it_has_any(
     code, start_dev, settings, options, schema
 ):
-    (code / "tutti.yaml").write_text(f"project:\n  name: shop\n  edition: 2\n  {settings}\n")
+    (code / "tutti.yaml").write_text(f"project:\n  name: shop\n  {settings}\n")
     (code / "a.yaml").write_text(
         "tutti: 2\nworkflow: {id: shop.a, params: {schema: live}, jobs: [job: {id: a, type: shell, script: echo $schema}]}"
     )
@@ -131,7 +131,7 @@ def test_a_project_runs_with_its_test_values_if_it_has_any(
 
 def test_the_personal_environment_needs_no_special_names(code, start_dev):
     (project := code / "tutti.yaml").write_text(
-        "project: {name: shop, edition: 2, environments: {'*': {triggers: false}}}"
+        "project: {name: shop, environments: {'*': {triggers: false}}}"
     )
     (code / "a.yaml").write_text(
         "tutti: 2\nworkflow: {id: shop.a, schedule: '0 6 * * *', jobs: [job: {id: a, type: noop}]}"
@@ -172,7 +172,7 @@ def test_an_edit_is_shown_and_python_finds_the_server_while_it_runs(code, start_
 
     (code / "sub").mkdir()
     (code / "tutti.yaml").write_text(
-        "project: {name: shop, edition: 2, environments: {'*': {triggers: false}}}"
+        "project: {name: shop, environments: {'*': {triggers: false}}}"
     )
     (file := code / "a.yaml").write_text(
         "tutti: 2\nworkflow: {id: shop.a, jobs: [job: {id: a, type: shell, script: echo one}]}"
@@ -195,15 +195,15 @@ def test_only_a_local_run_gets_the_files_that_git_does_not_track(code, start_dev
         "@tutti.workflow\ndef untracked() -> None:\n    read()\n"
     )
     sdk = {"PYTHONPATH": str(ROOT / "sdk/python/src"), "TUTTI_PYTHON": sys.executable}
-    dev = start_dev("--port", "0", **sdk)
+    dev = start_dev("--port", "0", "--no-in-place", **sdk)
     dev.tutti("run", "untracked")
     dev.tutti("run", "flow.py", **sdk)
-    dev.tutti("run", "flow.py", "--data", str(tmp_path / "own"), **sdk)
+    dev.tutti("run", "flow.py", "--data", str(tmp_path / "own"), "--no-in-place", **sdk)
     remote = dev.tutti("run", "flow.py", "--server", node.url, code=1, **sdk)
     assert "Git does not track rows.csv" in remote
 
 
-PROJECT = "project: {name: shop, edition: 2, environments: {'*': {triggers: false}}}"
+PROJECT = "project: {name: shop, environments: {'*': {triggers: false}}}"
 FLOW = """import tutti
 print("imported")
 @tutti.step
@@ -243,9 +243,10 @@ def test_a_file_that_cannot_be_pushed_is_listed_and_concerns_only_its_workflows(
     shown = dev.on_terminal("run", f"{prefix}a")
     assert "[a] new" in shown and "could not push" not in shown
     assert "SyntaxError" in dev.on_terminal("run", "flow", code=4)
+    assert "SyntaxError" in dev.tutti("run", "flow", code=4)
     for shown in (
         dev.on_terminal("run", "flow", "--version", "latest"),
-        dev.tutti("run", "flow"),
+        dev.tutti("run", "flow", "--version", "latest"),
     ):
         assert "not the saved code" in shown.partition("steps")[2]
     dev.on_terminal("restart", "flow", "1", "--from-beginning", code=4)
@@ -256,7 +257,7 @@ def test_a_file_that_cannot_be_pushed_is_listed_and_concerns_only_its_workflows(
     assert shown.count("] said two") == 1 and " two.txt\n" in shown
     assert "Nothing needs attention" in dev.tutti("status")
     if prefix:
-        (code / "tutti.yaml").write_text(PROJECT.replace("edition", "editon"))
+        (code / "tutti.yaml").write_text(PROJECT.replace("environments", "enviroments"))
         assert "tutti.yaml:1:" in dev.on_terminal("run", "shop.a", code=4)
 
 
@@ -310,6 +311,73 @@ def test_the_server_of_one_run_shows_nested_output_and_prints_a_notice_once(code
     assert second.startswith("imported")
 
 
+SUMMARY = """import glob, tutti
+@tutti.step
+def count() -> None:
+    open("summary.txt", "w").write(str(len(glob.glob("*.csv"))))
+@tutti.workflow
+def summary() -> None:
+    count()
+"""
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("flow.py", SUMMARY),
+        ("a.yaml", shell_workflow("summary", "ls | awk /csv/ | wc -l > summary.txt")),
+    ],
+    ids=["python", "yaml"],
+)
+def test_steps_run_in_place_unless_a_copy_is_requested(code, start_dev, tmp_path, name, text):
+    def take_summary() -> str:
+        count = summary.read_text().strip()
+        summary.unlink()
+        return count
+
+    summary = code / "summary.txt"
+    for file in ("a.csv", "b.csv"):
+        (code / file).touch()
+    (code / name).write_text(text)
+    dev = start_dev("--port", "0")
+    dev.tutti("run", "summary")
+    assert take_summary() == "2"
+    assert "started a node" not in dev.tutti("run", name)
+    assert take_summary() == "2"
+    assert "started a node" in dev.tutti("run", name, "--no-in-place", TUTTI_SHARDS="1")
+    assert not summary.exists()
+    assert "--no-in-place" in dev.tutti("run", "summary", "--no-in-place", code=2)
+    dev.tutti("run", name, "--data", str(tmp_path / "own"), TUTTI_SHARDS="1")
+    assert take_summary() == "2"
+
+
+def test_a_server_that_cannot_run_in_place_uses_a_copy_unless_the_flag_requires_it(code, tmp_path):
+    (code / "a.yaml").write_text(shell_workflow("a", "touch seen"))
+    variables = {"HOME": str(tmp_path), "PATH": "/usr/bin:/bin", "TUTTI_SHARDS": "1"}
+    variables["TUTTI_LISTEN"] = free_address()
+    words = ["run", "a.yaml", "--data", str(tmp_path / "data")]
+    assert "single server" in run_on_terminal([*words, "--in-place"], code, variables, code=4)
+    assert "steps run in a copy" in run_on_terminal(words, code, variables)
+    assert not (code / "seen").exists()
+
+
+def test_a_failed_run_names_the_command_that_starts_its_server_in_place_again(code, tmp_path):
+    (code / "flow.py").write_text(FLOW.replace('"one"', '"wrong"'))
+    variables = {"HOME": str(tmp_path), "PATH": "/usr/bin:/bin", "TUTTI_SHARDS": "1"}
+    shown = run_on_terminal(["run", "flow.py", "--data", str(tmp_path / "d")], code, variables, 1)
+    assert f"tuttid --data {tmp_path}/d --in-place '{code}'" in shown
+
+
+def test_a_file_of_a_project_has_its_env_file_in_every_directory(code, tmp_path):
+    (code / "tutti.yaml").write_text("project: {name: shop}")
+    (code / ".env").write_text("COLOR=red")
+    (below := code / "workflows").mkdir()
+    (below / "a.yaml").write_text(shell_workflow("shop.a", "printenv COLOR"))
+    variables = {"HOME": str(tmp_path), "PATH": "/usr/bin:/bin", "TUTTI_SHARDS": "1"}
+    words = ["run", "a.yaml", "--data", str(tmp_path / "data")]
+    assert "[a] red" in run_on_terminal(words, below, variables)
+
+
 def test_a_restart_in_place_warns_about_a_corrected_input_file(code, start_dev):
     def save_workflow(last_script: str) -> None:
         (code / "a.yaml").write_text(
@@ -325,7 +393,7 @@ def test_a_restart_in_place_warns_about_a_corrected_input_file(code, start_dev):
 
     (code / "input.txt").write_text("old")
     save_workflow("exit 1")
-    dev = start_dev("--port", "0", "--in-place")
+    dev = start_dev("--port", "0")
     dev.tutti("run", "a", code=1)
     save_workflow("exit 2")
     (code / "helpers.py").write_text("x = 1")
@@ -342,7 +410,7 @@ def test_a_run_in_place_lists_the_files_that_have_changed(code, tmp_path):
     script = "mkdir -p out store __pycache__; cp -p input.csv out/copy.csv; touch __pycache__/x; cd store; touch 1 2 3 4"
     (code / "a.yaml").write_text(shell_workflow("a", script))
     variables = {"HOME": str(tmp_path), "PATH": "/usr/bin:/bin", "TUTTI_SHARDS": "2"}
-    shown = run_on_terminal(["run", "a.yaml", "--in-place"], code, variables)
+    shown = run_on_terminal(["run", "a.yaml"], code, variables)
     _, _, listed = shown.partition(f"5 changed during the run, in {code}\n")
     assert listed.split() == ["out/copy.csv", "store/", "(4", "files)"], shown
 

@@ -6,14 +6,14 @@ file(GLOB command_names CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/c
 list(TRANSFORM command_names REPLACE "\\.cpp$" "_command()")
 list(JOIN command_names ", " command_calls)
 file(CONFIGURE OUTPUT all_commands.cpp @ONLY CONTENT [[
-#include "tools/ctl/spellings.hpp"
+#include "tools/ctl/command.hpp"
 
 namespace tutti::ctl {
 
 command @command_calls@;
 
 const std::vector<command>& all_commands() {
-  static const auto commands = with_current_spellings({@command_calls@});
+  static const std::vector<command> commands{@command_calls@};
   return commands;
 }
 

@@ -16,11 +16,8 @@ bool takes_run(const command& target) {
   return usage.find("RUN", usage.find("ID ")) != std::string_view::npos;
 }
 
-exit_code run_as(std::string_view name, const invocation& call, std::string_view implied_switch) {
-  auto changed = call;
-  if (!implied_switch.empty())
-    changed.given.flags[std::string{implied_switch}] = {"true"};
-  return find_command(all_commands(), name)->run(changed);
+exit_code run_as(std::string_view name, const invocation& call) {
+  return find_command(all_commands(), name)->run(call);
 }
 
 const std::vector<flag>& common_flags() {

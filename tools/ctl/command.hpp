@@ -35,11 +35,6 @@ struct command {
   std::vector<command> subcommands{};
   /// Selected when the command line has no argument.
   std::string_view default_subcommand{};
-  /// The flag of another subcommand is a warning instead of an error. Only for command lines that
-  /// a release has accepted.
-  bool tolerates_sibling_flags = false;
-  /// Help and completion omit this subcommand.
-  bool is_hidden = false;
 };
 
 /// One command for each file in `commands/`, sorted by name. CMake generates the definition.
@@ -51,9 +46,8 @@ const command* find_command(const std::vector<command>& commands, std::string_vi
 /// Whether the arguments are `ID RUN`, perhaps with a step.
 bool takes_run(const command& target);
 
-/// Runs the call as the command `name`, with that switch set.
-exit_code run_as(std::string_view name, const invocation& call,
-                 std::string_view implied_switch = {});
+/// Runs the call as the command `name`.
+exit_code run_as(std::string_view name, const invocation& call);
 
 /// The flags that every command accepts.
 const std::vector<flag>& common_flags();

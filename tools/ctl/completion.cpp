@@ -1,8 +1,8 @@
 #include "tools/ctl/completion.hpp"
 
 #include "runtime/base/list_text.hpp"
+#include "tools/ctl/command_groups.hpp"
 #include "tools/ctl/help.hpp"
-#include "tools/ctl/spellings.hpp"
 
 namespace tutti::ctl {
 
@@ -53,7 +53,7 @@ _tutti() {
     words=$flags
   else
     ((count > 0)) || words=$subcommands
-    # Rare commands and earlier spellings appear when no common command matches.
+    # Rare commands appear when no common command matches.
     ((count > 0)) || [[ -z $name && " $words" == *" $current"* ]] || words+=$related
     [[ $helping ]] || kinds=${operands[count]-}
     [[ $helping || ${operands[*]-} != *... ]] || kinds=${operands[-1]}
@@ -95,8 +95,7 @@ struct completion_words {
 
   void add(const std::vector<command>& commands) {
     for (const auto& added : commands)
-      if (!added.is_hidden)
-        subcommands.append(" ").append(added.name);
+      subcommands.append(" ").append(added.name);
   }
 };
 

@@ -8,15 +8,16 @@
 #include "tools/ctl/actions/iterations.hpp"
 #include "tools/ctl/actions/run_address.hpp"
 #include "tools/ctl/actions/web_pages.hpp"
+#include "tools/ctl/command_groups.hpp"
 #include "tools/ctl/contexts.hpp"
 #include "tools/ctl/dev/discovery.hpp"
 #include "tools/ctl/help.hpp"
 #include "tools/ctl/project/enclosing_project.hpp"
 #include "tools/ctl/python_export.hpp"
 #include "tools/ctl/selection.hpp"
-#include "tools/ctl/spellings.hpp"
 
 #include <algorithm>
+#include <map>
 
 namespace tutti::ctl {
 
@@ -28,13 +29,14 @@ constexpr std::string_view default_server = "http://127.0.0.1:8080";
 std::string command_guess(const std::string& name) {
   // What other tools call them; by its letters `top` would be `stop`.
   constexpr std::pair<std::string_view, std::string_view> synonyms[]
-    = {{" top ", "runs --active"},
+    = {{" top ps ", "runs --active"},
        {" ls list workflows ", "workflow list"},
        {" show describe info inspect ", "get"},
        {" start trigger submit exec ", "run"},
        {" apply deploy create ", "push"},
        {" lint check ", "validate"},
        {" cancel abort terminate ", "stop"},
+       {" kill ", "stop --kill"},
        {" rerun ", "restart"},
        {" tail ", "logs"},
        {" unpause continue ", "workflow resume"},
@@ -44,14 +46,19 @@ std::string command_guess(const std::string& name) {
   for (const auto& [words, ours] : synonyms)
     if (words.find(" " + name + " ") != std::string_view::npos)
       return "; did you mean '" + std::string{ours} + "'?";
-  for (const auto& section : help_sections())
-    for (const auto* group : section.commands())
-      if (const auto* verb = find_command(group->subcommands, name))
-        return "; did you mean '" + qualified_name(*group, verb) + "'?";
   std::vector<std::string> known{"help", "version"};
   for (const auto& top : all_commands())
     known.emplace_back(top.name);
-  return config::did_you_mean(name, known);
+  std::map<std::string, std::string> qualified;
+  for (const auto& section : help_sections())
+    for (const auto* group : section.commands())
+      for (const auto& verb : group->subcommands)
+        if (!find_command(all_commands(), verb.name))
+          qualified.emplace(known.emplace_back(verb.name), qualified_name(*group, &verb));
+  const auto guess = qualified.contains(name) ? name : config::nearest(name, known);
+  return guess.empty()
+           ? guess
+           : "; did you mean '" + (qualified.contains(guess) ? qualified.at(guess) : guess) + "'?";
 }
 
 exit_code unknown_command(const std::string& name, surroundings& around) {
@@ -146,28 +153,23 @@ void qualify_environment(invocation& call) {
     call.environment = (*project)->settings.name + "@" + call.environment;
 }
 
-/// `--env "$UNSET"` must not select production.
+/// `--env "$UNSET"` and `TUTTI_ENV=$UNSET` must not select production. A dry run changes nothing,
+/// so a CI job may clear the variable to see the plan for production.
 status check_selected_environment(const invocation& call) {
+  if (call.given.has("env") && call.environment.empty())
+    return bad_request("--env is empty; name an environment, or omit --env to select production");
+  if (call.around.variables("TUTTI_ENV") == "" && !call.given.has("env")
+      && !call.given.has("dry-run"))
+    return bad_request(
+      "TUTTI_ENV is empty; set it to an environment, or unset it to select production");
   // The server checks a pattern.
   if (call.environment.ends_with('*') && call.environment == one_line(call.environment))
     return unit{};
-  if ((call.environment.empty() && !call.given.has("env"))
-      || model::is_full_project_name(call.environment))
+  if (call.environment.empty() || model::is_full_project_name(call.environment))
     return unit{};
   return bad_request("invalid environment \"" + call.environment
                      + "\" in --env or TUTTI_ENV: expected NAME or PROJECT@NAME, with lowercase "
                        "letters, digits, '_' and single '-'");
-}
-
-/// `TUTTI_ENV=$UNSET` selects production, and released programs rely on that.
-void warn_about_empty_environment(const invocation& call) {
-  const auto& name = call.command_name;
-  const auto deploys = name.ends_with("push") || name == "deployment promote"
-                       || name == "deployment rollback";
-  if (deploys && call.around.variables("TUTTI_ENV") == "" && call.environment.empty()
-      && !call.given.has("dry-run") && !call.is_dev_server)
-    call.err() << "tutti: warning: TUTTI_ENV is empty, so this deploys to production. Set it to "
-                  "an environment, or unset it if you mean production\n";
 }
 
 exit_code run_on_address(const command& target, invocation& call) {
@@ -191,16 +193,8 @@ exit_code run_command_line(const command& top, const std::vector<std::string>& t
   }
   const auto& target = selected->subcommand ? *selected->subcommand : top;
   const auto name = qualified_name(top, selected->subcommand);
-  if (takes_run(target))
-    join_spelled_out_attempt(selected->given.words);
   if (auto ok = check_arguments(target, selected->given); !ok)
     return report_usage(around.err, name, ok.error().message);
-  for (const auto& warning : selected->warnings)
-    around.err << "tutti " << name << ": warning: " << warning << "\n";
-  if (const auto* verb = selected->shadowed; verb && !verb->is_hidden)
-    around.err << "tutti " << name << ": warning: '" << verb->name
-               << "' is taken as a name here; the subcommand needs an argument: tutti "
-               << qualified_name(top, verb) << " " << (takes_run(*verb) ? "ID" : "NAME") << "\n";
   if (top.name == "login" && !selected->given.words.empty())
     selected->given.flags["server"] = selected->given.words;
   auto call = invocation_of(std::move(selected->given), around);
@@ -214,7 +208,6 @@ exit_code run_command_line(const command& top, const std::vector<std::string>& t
     return report(call, ok.error());
   if (auto ok = client::http_client::to(call.server); !ok)
     return report_usage(call, ok.error().message);
-  warn_about_empty_environment(call);
   const auto code = run_on_address(target, call);
   // A suggested command that repeats a plain name would act on production.
   if (call.given.has("env") && !call.json && !call.environment.empty()

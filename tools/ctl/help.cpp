@@ -1,13 +1,13 @@
 #include "tools/ctl/help.hpp"
 
+#include "tools/ctl/command_groups.hpp"
 #include "tools/ctl/output/text.hpp"
-#include "tools/ctl/spellings.hpp"
 
 #include <set>
 
 // Generates the help pages from the declarations of the commands, so the help cannot drift from
 // what the parser accepts. The first page shows only the common commands, in the sections of
-// spellings.cpp. `--all` adds the rest, and the earlier spellings that keep working.
+// command_groups.cpp. `--all` adds the rest.
 namespace tutti::ctl {
 
 namespace {
@@ -35,10 +35,9 @@ std::string usage_lines(const std::string& name, const command& shown) {
 std::string subcommands_help(const command& top) {
   std::string page = "\nSubcommands:\n";
   for (const auto& subcommand : top.subcommands)
-    if (!subcommand.is_hidden)
-      page += command_summary_line(
-        subcommand.name, std::string{subcommand.summary}
-                           + (subcommand.name == top.default_subcommand ? " (default)" : ""));
+    page += command_summary_line(
+      subcommand.name, std::string{subcommand.summary}
+                         + (subcommand.name == top.default_subcommand ? " (default)" : ""));
   return page + "\nRun 'tutti help " + std::string{top.name}
          + " SUBCOMMAND' for its arguments and options.\n";
 }
@@ -55,20 +54,10 @@ std::string wide_help_line(std::string_view name, std::string_view text) {
   return "  " + pad(name, name_width) + std::string{text} + "\n";
 }
 
-/// Of the released command `name`, or of all.
-std::string spellings_help(std::string_view name = {}) {
-  std::string page = "\nEarlier spellings, which keep working:\n";
-  for (const auto& [released, current] : spellings())
-    if (name.empty() || released.substr(0, released.find(' ')) == name)
-      page += wide_help_line(released, "is now: tutti " + std::string{current});
-  return page;
-}
-
 std::string lines_with_subcommands(const command& top) {
   auto lines = wide_help_line(top.name, top.summary);
   for (const auto& subcommand : top.subcommands)
-    if (!subcommand.is_hidden)
-      lines += wide_help_line(qualified_name(top, &subcommand), subcommand.summary);
+    lines += wide_help_line(qualified_name(top, &subcommand), subcommand.summary);
   return lines;
 }
 
@@ -101,10 +90,10 @@ std::string complete_help() {
   }
   page += "\nOther commands:\n";
   for (const auto& top : all_commands())
-    if (!shown.contains(&top) && !is_superseded(top))
+    if (!shown.contains(&top))
       page += lines_with_subcommands(top);
   return page + wide_help_line("help", "print the help of a command, or with --all this list")
-         + wide_help_line("version", "print the version") + spellings_help();
+         + wide_help_line("version", "print the version");
 }
 
 std::string command_help(const command& top, const command* subcommand) {
@@ -119,7 +108,7 @@ std::string command_help(const command& top, const command* subcommand) {
   if (!shown.subcommands.empty())
     page += subcommands_help(shown);
   if (!subcommand)
-    page += is_superseded(top) ? spellings_help(top.name) : related_help(top);
+    page += related_help(top);
   page += "\nOptions:\n" + flags_help(shown.flags)
           + (subcommand && top.arguments.max == 0 ? flags_help(top.flags) : "")
           + flags_help(common_flags());

@@ -3,6 +3,7 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
 #include "tools/ctl/child_process.hpp"
+#include "tools/ctl/dev/dev_python.hpp"
 #include "tools/ctl/project/enclosing_project.hpp"
 #include "tools/ctl/python_kind.hpp"
 
@@ -27,12 +28,24 @@ constexpr std::int64_t manifest_format = 1;
 /// The exit code of the SDK for an error in the user's file.
 constexpr int export_rejected = 2;
 
-child_variables package_variables(const invocation& call, const python_package& package) {
+/// The interpreter for `file`. The package for Airflow is not built in, and installs the SDK.
+result<dev_python> python_for(const invocation& call, const python_package& package,
+                              const std::filesystem::path& file) {
+  auto interpreter = python_interpreter(call.around, file);
+  if (package.probe != sdk_package.probe)
+    return dev_python{std::move(interpreter)};
+  return python_with_sdk(call, std::move(interpreter));
+}
+
+child_variables package_variables(const invocation& call, const python_package& package,
+                                  const dev_python& python) {
   // Locks are exported with the bundled uv if the user has no other.
   child_variables variables{{"TUTTI_BUNDLED_UV", call.around.program_folder + "/tutti-uv"},
                             {"TUTTI_PROGRAM", call.around.program_folder + "/tutti"}};
   // A bundle that stays on this machine also has the files that Git does not track.
   variables.emplace("TUTTI_EXPORT_LOCAL", call.is_dev_server || call.has_own_node ? "1" : "");
+  if (const auto others = call.around.variables("PYTHONPATH").value_or(""); !python.sdk.empty())
+    variables.emplace("PYTHONPATH", others.empty() ? python.sdk : python.sdk + ":" + others);
   if (package.calls_server)
     variables.insert({{"TUTTI_SERVER", call.server},
                       {"TUTTI_CONTEXT", call.context_name},
@@ -59,7 +72,10 @@ bool is_trusted_directory(const std::filesystem::path& directory) {
 }
 
 /// Fails with installation advice unless the interpreter can find the package.
-status require_package(const std::string& python, const python_package& package) {
+status require_package(const dev_python& selected, const python_package& package) {
+  if (!selected.sdk.empty())
+    return unit{};
+  const auto& python = selected.interpreter;
   const auto code = run_child(
     {python, "-c", "import importlib.util as u, sys; sys.exit(not u.find_spec(sys.argv[1]))",
      std::string{package.probe}},
@@ -80,7 +96,7 @@ status require_package(const std::string& python, const python_package& package)
 /// One invocation of `python -m MODULE export ARGUMENT`.
 struct export_call {
   python_package package;
-  std::string python;
+  dev_python python;
   std::string argument;
   json_value request{}; ///< may be null; has `files` if the argument is a directory
   child_output shown = child_output::errors;
@@ -92,8 +108,8 @@ error export_failure(const export_call& what, const result<int>& code) {
   TUTTI_TRY(code);
   auto message = "cannot load the workflows of " + what.argument;
   if (*code != export_rejected)
-    return {ec::unprocessable,
-            message + ": '" + what.python + "' exited with code " + std::to_string(*code)};
+    return {ec::unprocessable, message + ": '" + what.python.interpreter + "' exited with code "
+                                 + std::to_string(*code)};
   return with_reason({ec::unprocessable, std::move(message)}, error_reason::invalid_definition);
 }
 
@@ -119,12 +135,13 @@ result<definition_file> exported_definition(const json_value& workflow, const ex
     if (!bundle.bytes) {
       auto bytes = TUTTI_TRY(read_exported_file(text_of(blob, "path")));
       bundle = {.sha256 = text_of(blob, "sha256"),
-                .bytes = std::make_shared<const std::string>(std::move(bytes))};
+                .bytes = std::make_shared<const std::string>(std::move(bytes)),
+                .root = text_of(blob, "root"),
+                .undecided = strings_of(blob, "undecided")};
     }
     file.bundles.push_back(bundle);
   }
-  if (member(workflow, "strict_warnings").is_array())
-    file.strict_warnings = strings_of(workflow, "strict_warnings");
+  file.strict_warnings = strings_of(workflow, "strict_warnings");
   for (const auto& pin : elements_of(workflow, "pins"))
     file.pins.push_back({text_of(pin, "pointer"), text_of(pin, "workflow")});
   return file;
@@ -133,15 +150,15 @@ result<definition_file> exported_definition(const json_value& workflow, const ex
 result<definition_set> export_into(const invocation& call, const std::filesystem::path& directory,
                                    const export_call& what) {
   const auto operand = what.argument.starts_with('-') ? "./" + what.argument : what.argument;
-  std::vector<std::string> words{what.python,       "-m",    std::string{what.package.module},
-                                 "export",          operand, "--out",
-                                 directory.string()};
+  std::vector<std::string> words{
+    what.python.interpreter, "-m", std::string{what.package.module}, "export", operand, "--out",
+    directory.string()};
   if (!what.request.is_null()) {
     words.insert(words.end(), {"--request", (directory / "request.json").string()});
     if (!(std::ofstream{words.back()} << compact(what.request)).flush())
       return error{ec::io, "cannot write " + words.back()};
   }
-  auto variables = package_variables(call, what.package);
+  auto variables = package_variables(call, what.package, what.python);
   // A silent export must not replace the list of files that `tutti dev` could not load.
   if (what.shown == child_output::none)
     variables["TUTTI_EXPORT_FAILURES"] = "";
@@ -153,7 +170,7 @@ result<definition_set> export_into(const invocation& call, const std::filesystem
   if (!manifest || number_of(*manifest, "format") != manifest_format
       || !member(*manifest, "workflows").is_array())
     return bad_request(
-      std::string{what.package.title} + " of '" + what.python
+      std::string{what.package.title} + " of '" + what.python.interpreter
       + "' does not match this version of tutti; install the same version of both");
   definition_set exported;
   // This file is not empty if the user's code has read the variable TUTTI_ENV.
@@ -253,13 +270,15 @@ std::string python_interpreter(const surroundings& around, const std::filesystem
 exit_code run_python_command(const invocation& call, const python_package& package,
                              const std::string& module, const std::vector<std::string>& arguments) {
   // The name is a dummy: only the directory of the file matters for finding `.venv`.
-  const auto python = python_interpreter(call.around, "./file");
-  if (const auto installed = require_package(python, package); !installed)
+  const auto python = python_for(call, package, "./file");
+  if (!python)
+    return report(call, python.error());
+  if (const auto installed = require_package(*python, package); !installed)
     return report_usage(call, installed.error().message);
-  std::vector<std::string> words{python, "-m", module};
+  std::vector<std::string> words{python->interpreter, "-m", module};
   words.insert(words.end(), arguments.begin(), arguments.end());
   const auto code = run_child(std::move(words), child_output::all,
-                              package_variables(call, package));
+                              package_variables(call, package, *python));
   if (!code)
     return report(call, code.error());
   for (const auto known : {exit_code::ok, exit_code::usage, exit_code::unreachable})
@@ -278,9 +297,9 @@ void store_local_secrets(const invocation& call, const std::string& file, const 
       return;
     above = above.parent_path();
   }
-  (void)run_child({python_interpreter(call.around, file), "-m", "tutti._cli.local_secrets", url,
-                   directory.string()},
-                  child_output::errors, package_variables(call, sdk_package));
+  const dev_python python{python_interpreter(call.around, file)};
+  (void)run_child({python.interpreter, "-m", "tutti._cli.local_secrets", url, directory.string()},
+                  child_output::errors, package_variables(call, sdk_package, python));
 }
 
 result<definition_set> export_python_workflows(const invocation& call,
@@ -292,8 +311,9 @@ result<definition_set> export_python_workflows(const invocation& call,
   const auto kind = source ? python_kind_of(source->text) : python_kind::other;
   const auto has_dags = kind == python_kind::dags
                         || (kind == python_kind::possible_dags && is_in_dag_folder(file));
-  export_call what{has_dags ? airflow_package : sdk_package, python_interpreter(call.around, file),
-                   argument};
+  const auto& package = has_dags ? airflow_package : sdk_package;
+  auto python = TUTTI_TRY(python_for(call, package, file));
+  export_call what{package, std::move(python), argument};
   if (has_dags) {
     const auto project = TUTTI_TRY(project_around(file));
     if (project)
@@ -321,7 +341,8 @@ result<definition_set> export_python_directory(const invocation& call,
     return paths;
   };
   const auto has_project = !request.project.empty();
-  const export_call what{package, python_interpreter(call.around, root / "file"), root.string(),
+  auto python = TUTTI_TRY(python_for(call, package, root / "file"));
+  const export_call what{package, std::move(python), root.string(),
                          boost::json::object{{"files", absolute(request.files)},
                                              {"definitions", absolute(request.definitions)},
                                              {"project", has_project ? json_value(request.project)

@@ -138,8 +138,7 @@ std::string quoted_for_param(std::string_view text) {
   return out + "'";
 }
 
-/// Only a value with a dollar sign needs `literal`. Without a type, no server before 0.5 can
-/// overlook it.
+/// Only a value with a dollar sign needs `literal`.
 // NOLINTNEXTLINE(misc-no-recursion): the JSON parser limits the depth
 void mark_as_literal(json::object& param) {
   if (param.at("type") == "MAP") {

@@ -9,7 +9,6 @@
 namespace tutti::ctl {
 
 /// A script inherits its terminal, but only a typed command leads the foreground process group.
-/// Command lines that were released without a question must not ask one in a script.
 inline bool is_run_by_script(const surroundings& around) {
   const auto foreground = ::tcgetpgrp(STDIN_FILENO);
   return around.keyboard == &std::cin && foreground > 0 && foreground != ::getpid();

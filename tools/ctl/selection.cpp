@@ -1,19 +1,17 @@
 #include "tools/ctl/selection.hpp"
 
 #include "config/options/nearest.hpp"
+#include "tools/ctl/command_groups.hpp"
 #include "tools/ctl/help.hpp"
-#include "tools/ctl/spellings.hpp"
 
 #include <algorithm>
 
-// This directory is the `tutti` program. Each file in commands/ declares one command, actions/ has
-// what several commands share, api/ makes the requests, and output/ formats the responses. The
-// files here parse a command line and dispatch it.
+// This directory is the `tutti` program. Each file in commands/ declares one command, and each in
+// subcommands/ one of the larger subcommands. actions/ has what several commands share, api/ makes
+// the requests, and output/ formats the responses. The files here parse a command line and dispatch
+// it.
 //
-// This file decides which subcommand a command line means, and parses its flags. The difficulty is
-// compatibility: `tutti run watch` once started a workflow named `watch`. So a line that is valid
-// without a subcommand keeps that meaning, and the subcommand is only noted as shadowed. A flag of
-// a sibling subcommand is an error, or a warning where earlier releases accepted it.
+// This file decides which subcommand a command line means, and parses its flags.
 namespace tutti::ctl {
 
 namespace {
@@ -57,39 +55,23 @@ error unknown_subcommand(const command& top, const std::string& name) {
                      + (guess.empty() ? "; expected one of: " + list : guess));
 }
 
-/// Rejects, or warns of, the flags that belong to other subcommands.
-status check_sibling_flags(const command& top, selection& selected) {
+/// Rejects the flags that belong to other subcommands.
+status check_sibling_flags(const command& top, const selection& selected) {
   const auto own = accepted_flags(top, selected.subcommand, false);
   for (const auto& sibling : top.subcommands)
-    for (const auto& other : sibling.flags) {
-      if (!selected.given.has(other.name) || std::ranges::count(own, other.name, &flag::name) > 0)
-        continue;
-      auto text = "--" + std::string{other.name} + " is an option of 'tutti "
-                  + qualified_name(top, &sibling) + "'";
-      if (!top.tolerates_sibling_flags)
-        return bad_request(std::move(text));
-      selected.warnings.push_back(text + " and has no effect here");
-      selected.given.flags.erase(std::string{other.name});
-    }
+    for (const auto& other : sibling.flags)
+      if (selected.given.has(other.name) && std::ranges::count(own, other.name, &flag::name) == 0)
+        return bad_request("--" + std::string{other.name} + " is an option of 'tutti "
+                           + qualified_name(top, &sibling) + "'");
   return unit{};
 }
 
-/// Whether the line is valid without a subcommand. It then keeps the meaning that it had in earlier
-/// releases.
-bool fits_command_itself(const command& top, const std::vector<std::string>& texts) {
-  const auto args = parse_arguments(accepted_flags(top, nullptr, false), texts);
-  return top.run && args && !args->has("help") && args->words.size() <= top.arguments.max;
-}
-
-/// For `run` and `signal`, whose first argument can also be the name of a subcommand.
+/// For `run`, whose first argument is a subcommand if one has that name, unless it follows `--`.
 result<selection> select_beside_arguments(const command& top,
                                           const std::vector<std::string>& texts) {
   const auto line = split_command(accepted_flags(top, nullptr, true), texts);
   const auto is_escaped = std::ranges::find(texts, "--") < std::ranges::find(texts, line.verb);
-  const auto* named = is_escaped ? nullptr : find_command(top.subcommands, line.verb);
-  selection selected;
-  // If the line also works without the subcommand, that is only noted as shadowed.
-  (named && fits_command_itself(top, texts) ? selected.shadowed : selected.subcommand) = named;
+  selection selected{.subcommand = is_escaped ? nullptr : find_command(top.subcommands, line.verb)};
   selected.given
     = TUTTI_TRY(selected.subcommand
                   ? parse_arguments(accepted_flags(*selected.subcommand, nullptr, false), line.rest)
@@ -105,7 +87,7 @@ const command* select_related(const command& top, const std::vector<std::string>
     return nullptr;
   const auto name = split_command(common_flags(), texts).verb;
   for (const auto* related : related_commands(top.name))
-    if (related->name == name && !fits_command_itself(top, texts))
+    if (related->name == name)
       return related;
   return nullptr;
 }

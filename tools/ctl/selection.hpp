@@ -13,9 +13,6 @@ struct selection {
   const command* subcommand = nullptr;
   /// Without the name of the subcommand.
   arguments given{};
-  std::vector<std::string> warnings{};
-  /// A subcommand that the argument would name, if the line had no released meaning.
-  const command* shadowed = nullptr;
 };
 
 /// `texts` follow the name of `top`. Flags may stand before the subcommand.

@@ -42,9 +42,6 @@ Failed steps also have `reason` and `fields` in the JSON of `tutti run`, `tutti 
 Errors in a YAML definition have the form `FILE:LINE:COLUMN: error: MESSAGE`. The JSON of `tutti validate` lists them under `diagnostics`, each with
 `severity` and `message` and, where known, `line`, `column`, `path`, `suggestion` and `reason`."""
 
-SPELLINGS = """These keep their exit codes and JSON output. If a line fits both spellings, the earlier one applies, with a warning:
-`tutti run watch` runs the workflow `watch`, and `tutti signal list` sends the signal `list`."""
-
 
 def sections_of(page: str) -> dict[str, str]:
     return dict(re.findall(r"^(\S.*):\n((?:  .*\n)+)", page, re.MULTILINE))
@@ -90,14 +87,12 @@ def main() -> None:
     print(
         f"\n## Global options\n\n```text\n{common_options}```\n\n## Exit codes\n\n```text\n{exit_codes}```"
     )
-    *groups, (_, spellings) = sections_of(help_text(program, "--all")).items()
-    for title, lines in groups:
+    for title, lines in sections_of(help_text(program, "--all")).items():
         print(f"\n## {title}")
         for name, summary in entries(lines):
             print(f"\n### tutti {name}\n\n{summary}")
             if name not in ("help", "version"):
                 print_command(program, common_options, name)
-    print(f"\n## Earlier spellings\n\n{SPELLINGS}\n\n```text\n{spellings}```")
 
 
 if __name__ == "__main__":

@@ -1,9 +1,10 @@
+#include "runtime/views/why.hpp"
 #include "test/support/skip.hpp"
 #include "test/unit/ctl/fake_server.hpp"
 #include "test/unit/ctl/shell.hpp"
 #include "tools/ctl/completion.hpp"
 #include "tools/ctl/help.hpp"
-#include "tools/ctl/spellings.hpp"
+#include "tools/ctl/command_groups.hpp"
 
 #include <cstdlib>
 
@@ -33,7 +34,7 @@ TEST_CASE("help of help and of version is the page of the program") {
 TEST_CASE("every verb has examples that call it") {
   for (const auto& x : all_commands()) {
     CAPTURE(x.name);
-    CHECK((is_superseded(x) || contains(x.examples.data(), "tutti " + std::string{x.name})));
+    CHECK(contains(x.examples.data(), "tutti " + std::string{x.name}));
     CHECK(contains(command_help(x), "Examples:"));
   }
 }
@@ -125,8 +126,9 @@ TEST_CASE("a param of a run that looks misspelt gets a hint") {
 TEST_CASE("an unknown id leads to the list of workflows") {
   fake_server server;
   shell sh;
-  for (const words& call : {words{"run", "nosuch"}, words{"stop", "nosuch", "1"},
-                            words{"kill", "nosuch", "1"}, words{"restart", "nosuch", "1"}}) {
+  for (const words& call :
+       {words{"run", "nosuch"}, words{"stop", "nosuch", "1"},
+        words{"stop", "--kill", "nosuch", "1"}, words{"restart", "nosuch", "1"}}) {
     CAPTURE(call);
     auto texts = call;
     texts.insert(texts.end(), {"-s", server.url()});
@@ -187,12 +189,12 @@ TEST_CASE("bash reads the completion and completes with it") {
   auto completes = [&](const std::string& typed, const std::string& wanted) {
     return std::system(("wanted=" + wanted + " bash " + script.name() + " " + typed).c_str()) == 0;
   };
-  CHECK(completes("wa", "watch"));
+  CHECK(completes("run wa", "watch"));
   CHECK(completes("run --de", "--detach"));
   CHECK(completes("-s http://x logs --fo", "--follow"));
-  CHECK(completes("ps -o js", "json"));
+  CHECK(completes("runs -o js", "json"));
   CHECK(completes("help pus", "push"));
-  CHECK_FALSE(completes("ps --fo", "--follow"));
+  CHECK_FALSE(completes("runs --fo", "--follow"));
   CHECK(completes("secret de", "delete"));
   CHECK(completes("help node dr", "drain"));
   CHECK(completes("token create --pu", "--purpose"));
@@ -203,6 +205,19 @@ TEST_CASE("bash reads the completion and completes with it") {
   CHECK(completes("admin cluster st", "status"));
   CHECK(completes("run files --na", "--name"));
   CHECK_FALSE(completes("run files --de", "--detach"));
-  CHECK_FALSE(completes("st", "starts"));
+  CHECK_FALSE(completes("s", "sink"));
   CHECK(completes("completion b", "bash"));
+}
+
+TEST_CASE("a suggested command has the present ID of a renamed workflow") {
+  const auto renamed = [](const std::string& command) {
+    boost::json::object remedy{{"command", command}};
+    tutti::engine::views::reasons::rename_in_command(remedy, "a", "bb");
+    return text_of(remedy, "command");
+  };
+  CHECK(renamed("tutti why a/1") == "tutti why bb/1");
+  CHECK(renamed("tutti step approve a 1 a") == "tutti step approve bb 1 a");
+  CHECK(renamed("tutti workflow disable a && tutti workflow enable a")
+        == "tutti workflow disable bb && tutti workflow enable bb");
+  CHECK(renamed("tutti signal send a") == "tutti signal send a");
 }

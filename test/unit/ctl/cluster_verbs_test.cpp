@@ -32,7 +32,6 @@ TEST_CASE("the command to join has the token in a variable, and an address for t
     sh.said(),
     "  TUTTI_JOIN_TOKEN=abc tuttid --data DIR --http HOST:8080 --listen HOST:PORT --join a:1\n"));
   CHECK(contains(sh.said(), " --token abc\n"));
-  CHECK(contains(sh.said(), "too old to list its options"));
 }
 
 TEST_CASE("a finding that the server tells twice is shown once") {

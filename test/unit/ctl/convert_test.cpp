@@ -50,7 +50,7 @@ private:
 TEST_CASE("convert writes YAML as JSON with the digits of its numbers") {
   shell sh;
   scratch_file file{".yaml", document};
-  CHECK(sh.run({"convert", file.name()}) == exit_code::ok);
+  CHECK(sh.run({"workflow", "convert", file.name()}) == exit_code::ok);
   CHECK(contains(sh.said(), "\"value\": 1.50"));
   CHECK(contains(sh.said(), "\"id\": \"wf\""));
 }
@@ -58,9 +58,9 @@ TEST_CASE("convert writes YAML as JSON with the digits of its numbers") {
 TEST_CASE("convert there and back gives the same text") {
   shell sh;
   scratch_file yaml{".yaml", document};
-  CHECK(sh.run({"convert", yaml.name()}) == exit_code::ok);
+  CHECK(sh.run({"workflow", "convert", yaml.name()}) == exit_code::ok);
   scratch_file json{".json", sh.said()};
-  CHECK(sh.run({"convert", json.name()}) == exit_code::ok);
+  CHECK(sh.run({"workflow", "convert", json.name()}) == exit_code::ok);
   CHECK(sh.said() == document);
   CHECK(sh.complained().empty());
 }
@@ -68,27 +68,26 @@ TEST_CASE("convert there and back gives the same text") {
 TEST_CASE("convert can write the form that a file has") {
   shell sh;
   scratch_file yaml{".yaml", std::string{"# a comment\n"} + document};
-  CHECK(sh.run({"convert", "--to", "yaml", yaml.name()}) == exit_code::ok);
+  CHECK(sh.run({"workflow", "convert", "--to", "yaml", yaml.name()}) == exit_code::ok);
   CHECK(sh.said() == document);
-  CHECK(sh.run({"convert", "--to", "toml", yaml.name()}) == exit_code::usage);
+  CHECK(sh.run({"workflow", "convert", "--to", "toml", yaml.name()}) == exit_code::usage);
 }
 
 TEST_CASE("convert drops nothing") {
   shell sh;
   scratch_file json{".json", R"({"workflow":{"id":"wf","steps":[{"step":{"id":"a","type":"NoOp",
     "retry_policy":{"error_retry_limit":3}}}]}})"};
-  CHECK(sh.run({"convert", json.name()}) == exit_code::ok);
+  CHECK(sh.run({"workflow", "convert", json.name()}) == exit_code::ok);
   CHECK(contains(sh.said(), "retry_policy: {error_retry_limit: 3}"));
-  CHECK(sh.run({"convert", "--force", json.name()}) == exit_code::ok);
   CHECK(sh.complained().empty());
 }
 
 TEST_CASE("convert tells the mistakes of a file") {
   shell sh;
   scratch_file bad{".yaml", "workflow: {id: wf}"};
-  CHECK(sh.run({"convert", bad.name()}) == exit_code::refused);
+  CHECK(sh.run({"workflow", "convert", bad.name()}) == exit_code::refused);
   CHECK(contains(sh.complained(), "jobs"));
-  CHECK(sh.run({"convert", "nowhere.yaml"}) == exit_code::usage);
+  CHECK(sh.run({"workflow", "convert", "nowhere.yaml"}) == exit_code::usage);
 }
 
 TEST_CASE("schema prints JSON") {

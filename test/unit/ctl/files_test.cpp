@@ -23,7 +23,7 @@ bool download_leaves_a_file(const std::string& name, const std::string& body, ex
   const std::filesystem::path root = "ctl-files-" + std::to_string(::getpid());
   std::filesystem::create_directories(root);
   shell sh;
-  CHECK(sh.run({"files", "wf", "3", "-d", (root / "out").string(), "-s", server.url()})
+  CHECK(sh.run({"run", "files", "wf", "3", "-d", (root / "out").string(), "-s", server.url()})
         == expected);
   auto found = false;
   for (const auto& entry : std::filesystem::recursive_directory_iterator{root})

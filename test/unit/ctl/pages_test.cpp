@@ -18,17 +18,7 @@ bool contains(const std::string& text, std::string_view part) {
 
 } // namespace
 
-TEST_CASE("active runs are a table") {
-  const auto answer = parsed(R"({"elements":[{"workflow_id":"wf","workflow_instance_id":3,
-    "workflow_run_id":1,"status":"IN_PROGRESS","create_time":1760000000000,
-    "start_time":1760000001000,"message":"two\nlines"}]})");
-  CHECK(active_runs_page(answer, 1'760'000'003'000, look{})
-        == "STATUS       RUN   CREATED                  TIME  MESSAGE\n"
-           "IN_PROGRESS  wf/3  2025-10-09 08:53:20 UTC  2.0s  two lines\n");
-}
-
 TEST_CASE("an empty list says what to do next") {
-  CHECK(contains(active_runs_page(parsed("{}"), 0, look{}), "tutti workflow list"));
   CHECK(contains(workflows_page(parsed("{}"), look{}), "tutti push FILE"));
 }
 
@@ -155,7 +145,6 @@ TEST_CASE("pages do not trust the shape of answers") {
                     R"({"elements":[1,null],"reasons":[[]],"runtime_state":4})"}) {
     CAPTURE(text);
     const auto answer = parsed(text);
-    CHECK_FALSE(active_runs_page(answer, 0, look{}).empty());
     CHECK_FALSE(workflows_page(answer, look{}).empty());
     CHECK_FALSE(instance_page(answer, 0, look{}).empty());
     CHECK_FALSE(step_page(answer, 0, look{}).empty());
@@ -251,7 +240,6 @@ TEST_CASE("a step of a queued run waits for the queue") {
 TEST_CASE("a list that is not the last page says how to go on") {
   const auto answer = parsed(R"({"page_info":{"has_next_page":true,"end_cursor":"c"},
     "total_count":null,"elements":[{"workflow_id":"wf"}]})");
-  CHECK(contains(active_runs_page(answer, 0, look{}), "More results: use -n N, or --after c"));
   CHECK(contains(workflows_page(answer, look{}), "More results: use -n N, or --after c"));
 }
 

@@ -15,7 +15,8 @@ TEST_CASE("starts continues until no other workflow can have an earlier start") 
            + late + "]",
          R"("count": 1, "elements": [{"time": 1, "workflow_id": "unread"}])"})
     server.answer("GET /api/v3/starts", 200, "{" + fields + "}");
-  CHECK(sh.run({"starts", "--server", server.url(), "--owner", "ana", "-n", "2"}) == exit_code::ok);
+  CHECK(sh.run({"workflow", "upcoming", "--server", server.url(), "--owner", "ana", "-n", "2"})
+        == exit_code::ok);
   const auto output = sh.said();
   CHECK(contains(output, "late"));
   CHECK(output.find("early") < output.find("late"));

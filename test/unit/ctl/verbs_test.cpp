@@ -83,12 +83,12 @@ TEST_CASE("version is one line") {
 TEST_CASE("mistakes on the command line end with 2 and the help to read") {
   shell sh;
   CHECK(sh.run({"wacth", "wf"}) == exit_code::usage);
-  CHECK(contains(sh.complained(), "did you mean 'watch'?"));
+  CHECK(contains(sh.complained(), "did you mean 'run watch'?"));
   for (const words& wrong :
-       {words{"get"}, words{"get", "a", "1", "s", "x"}, words{"ps", "-o", "xml"},
-        words{"ps", "-n", "0"}, words{"ps", "--server", "ftp://x"},
-        words{"logs", "wf", "--attempt=1"}, words{"kill", "wf"}, words{"get", "wf", "x"},
-        words{"watch", "wf", "1", "s"}, words{"logs", "wf", "3", "a", "--attempt", "x"},
+       {words{"get"}, words{"get", "a", "1", "s", "x"}, words{"runs", "-o", "xml"},
+        words{"runs", "-n", "0"}, words{"runs", "--server", "ftp://x"},
+        words{"logs", "wf", "--attempt=1"}, words{"restart", "wf"}, words{"get", "wf", "x"},
+        words{"run", "watch", "wf", "1", "s"}, words{"logs", "wf", "3", "a", "--attempt", "x"},
         words{"push", "nowhere.yaml"}, words{"run", "nowhere.yaml"}, words{"run", "wf", "-p", "x"},
         words{"run", "wf", "--data", "d", "--server", "http://x"},
         words{"run", "wf", "--wait", "--detach"}}) {
@@ -101,7 +101,7 @@ TEST_CASE("mistakes on the command line end with 2 and the help to read") {
 TEST_CASE("a silent server ends with 3 and how to start one") {
   shell sh;
   // Port 9 is "discard"; nothing listens there in a test.
-  CHECK(sh.run({"ps", "--server", "http://127.0.0.1:9"}) == exit_code::unreachable);
+  CHECK(sh.run({"runs", "--server", "http://127.0.0.1:9"}) == exit_code::unreachable);
   CHECK(contains(sh.complained(), "127.0.0.1:9"));
   CHECK(contains(sh.complained(), "Next: start a server with 'tutti dev'"));
 }
@@ -110,35 +110,35 @@ TEST_CASE("a silent server ends with 3 and how to start one") {
 
 TEST_CASE("the server is that of the flag, else of the variable") {
   fake_server server;
-  server.answer("GET /api/v3/instances", 200, R"({"elements":[]})");
+  server.answer("GET /api/v3/runs", 200, R"({"elements":[]})");
   shell sh;
   sh.variables["TUTTI_SERVER"] = server.url();
-  CHECK(sh.run({"ps"}) == exit_code::ok);
+  CHECK(sh.run({"runs"}) == exit_code::ok);
   sh.variables["TUTTI_SERVER"] = "http://127.0.0.1:9";
-  CHECK(sh.run({"--server", server.url() + "/", "ps"}) == exit_code::ok);
+  CHECK(sh.run({"--server", server.url() + "/", "runs"}) == exit_code::ok);
 }
 
 TEST_CASE("every request carries the name of the user") {
   fake_server server;
-  server.answer("GET /api/v3/instances", 200, R"({"elements":[]})");
+  server.answer("GET /api/v3/runs", 200, R"({"elements":[]})");
   shell sh;
-  CHECK(sh.run({"ps", "-s", server.url()}) == exit_code::ok);
-  CHECK(server.last("GET /api/v3/instances").user == "ann");
+  CHECK(sh.run({"runs", "-s", server.url()}) == exit_code::ok);
+  CHECK(server.last("GET /api/v3/runs").user == "ann");
   sh.variables["TUTTI_USER"] = "bob";
-  CHECK(sh.run({"ps", "-s", server.url()}) == exit_code::ok);
-  CHECK(server.last("GET /api/v3/instances").user == "bob");
-  CHECK(sh.run({"ps", "-s", server.url(), "-u", "eve"}) == exit_code::ok);
-  CHECK(server.last("GET /api/v3/instances").user == "eve");
+  CHECK(sh.run({"runs", "-s", server.url()}) == exit_code::ok);
+  CHECK(server.last("GET /api/v3/runs").user == "bob");
+  CHECK(sh.run({"runs", "-s", server.url(), "-u", "eve"}) == exit_code::ok);
+  CHECK(server.last("GET /api/v3/runs").user == "eve");
 }
 
-TEST_CASE("ps asks for active runs, or for all workflows, and as many as wanted") {
+TEST_CASE("lists ask for active runs, or for all workflows, and as many as wanted") {
   fake_server server;
-  server.answer("GET /api/v3/instances", 200, R"({"elements":[]})");
+  server.answer("GET /api/v3/runs", 200, R"({"elements":[]})");
   server.answer("GET /api/v3/workflows", 200, R"({"elements":[]})");
   shell sh;
-  CHECK(sh.run({"ps", "-n", "5", "-s", server.url()}) == exit_code::ok);
-  CHECK(*http::find_value(server.last("GET /api/v3/instances").query, "first") == "5");
-  CHECK(sh.run({"ps", "--all", "-s", server.url()}) == exit_code::ok);
+  CHECK(sh.run({"runs", "--active", "-n", "5", "-s", server.url()}) == exit_code::ok);
+  CHECK(*http::find_value(server.last("GET /api/v3/runs").query, "first") == "5");
+  CHECK(sh.run({"workflow", "list", "-s", server.url()}) == exit_code::ok);
   CHECK(contains(sh.said(), "No workflows yet"));
 }
 
@@ -266,7 +266,7 @@ TEST_CASE("stop, kill and restart act on the instance") {
   CHECK(sh.said() == "STOPPED  wf/3  The action is completed.\n");
   server.answer("PUT " + instance + "/actions/kill", 200,
                 R"({"workflow_id":"wf","workflow_instance_id":3,"completed":false})");
-  CHECK(sh.run({"kill", "wf/3", "-s", server.url()}) == exit_code::ok);
+  CHECK(sh.run({"stop", "--kill", "wf/3", "-s", server.url()}) == exit_code::ok);
   CHECK(contains(sh.said(), "Next: tutti run watch wf 3"));
   CHECK(sh.run({"restart", "wf", "3", "--from-beginning", "-s", server.url()}) == exit_code::ok);
   CHECK(server.last("POST " + instance + "/actions/restart").body
@@ -280,15 +280,15 @@ TEST_CASE("signal announces whole numbers and texts, and lists what was announce
   server.answer("GET /api/v3/signals", 200,
                 R"({"elements":[{"name":"db/t","seq_id":3,"params":{"day":20260101}}]})");
   shell sh;
-  CHECK(sh.run({"signal", "db/t", "-p", "day=20260101", "-p", "table=x", "--id", "r", "-s",
+  CHECK(sh.run({"signal", "send", "db/t", "-p", "day=20260101", "-p", "table=x", "--id", "r", "-s",
                 server.url()})
         == exit_code::ok);
   CHECK(server.last("POST /api/v3/signals").body
         == R"({"name":"db/t","params":{"day":20260101,"table":"x"},"request_id":"r"})");
   CHECK(sh.said() == "Sent db/t  #3  day=20260101  table=\"x\"\n");
-  CHECK(sh.run({"signal", "db/t", "--list", "-s", server.url()}) == exit_code::ok);
+  CHECK(sh.run({"signal", "events", "db/t", "-s", server.url()}) == exit_code::ok);
   CHECK(sh.said() == "#3  day=20260101\n");
-  CHECK(sh.run({"signal", "t", "-p", "a=1.5", "-s", server.url()}) == exit_code::usage);
+  CHECK(sh.run({"signal", "send", "t", "-p", "a=1.5", "-s", server.url()}) == exit_code::usage);
 }
 
 TEST_CASE("stop, kill, skip and restart act on a step that is named") {
@@ -298,11 +298,16 @@ TEST_CASE("stop, kill, skip and restart act on a step that is named") {
     = R"({"workflow_id":"wf","workflow_instance_id":3,"workflow_run_id":1,"step_id":"a",)"
       R"("step_attempt_id":2,"timeline_event":{"message":"done"},)"
       R"("step_runtime_state":{"status":"SKIPPED"}})";
-  for (const auto* action : {"stop", "kill", "skip"}) {
-    CAPTURE(action);
-    server.answer("PUT " + step + "/actions/" + action, 200, done);
+  const std::map<std::string, words> commands{{"stop", {"stop"}},
+                                              {"kill", {"stop", "--kill"}},
+                                              {"skip", {"step", "skip"}}};
+  for (const auto& named : commands) {
+    CAPTURE(named.first);
+    server.answer("PUT " + step + "/actions/" + named.first, 200, done);
+    auto line = named.second;
+    line.insert(line.end(), {"wf", "3", "a", "-s", server.url()});
     shell sh;
-    CHECK(sh.run({action, "wf", "3", "a", "-s", server.url()}) == exit_code::ok);
+    CHECK(sh.run(line) == exit_code::ok);
     CHECK(sh.said() == "SKIPPED  wf/3/a attempt 2  done\n");
   }
   server.answer("POST " + step + "/actions/restart", 200, done);
@@ -310,7 +315,7 @@ TEST_CASE("stop, kill, skip and restart act on a step that is named") {
   CHECK(sh.run({"restart", "wf/3/a", "-s", server.url()}) == exit_code::ok);
   CHECK(server.last("POST " + step + "/actions/restart").body
         == R"({"restart_policy":"RESTART_FROM_INCOMPLETE"})");
-  CHECK(sh.run({"skip", "wf", "3", "-s", server.url()}) == exit_code::usage);
+  CHECK(sh.run({"step", "skip", "wf", "3", "-s", server.url()}) == exit_code::usage);
 }
 
 TEST_CASE("a breakpoint is set and removed, and what it holds resumed") {
@@ -324,11 +329,11 @@ TEST_CASE("a breakpoint is set and removed, and what it holds resumed") {
                       + "/wf/instances/3/runs/2/steps/a/attempts/4/actions/resume";
   server.answer(resume, 200, R"({"workflow_run_id":2,"step_attempt_id":4})");
   shell sh;
-  CHECK(sh.run({"break", "wf", "a", "-s", server.url()}) == exit_code::ok);
+  CHECK(sh.run({"step", "break", "wf", "a", "-s", server.url()}) == exit_code::ok);
   CHECK(contains(sh.said(), "Next: tutti step resume wf RUN a"));
-  CHECK(sh.run({"resume", "wf", "3", "a", "-s", server.url()}) == exit_code::ok);
+  CHECK(sh.run({"step", "resume", "wf", "3", "a", "-s", server.url()}) == exit_code::ok);
   CHECK(server.last(resume).content_type == "application/json");
-  CHECK(sh.run({"break", "wf", "a", "--remove", "-s", server.url()}) == exit_code::ok);
+  CHECK(sh.run({"step", "break", "wf", "a", "--remove", "-s", server.url()}) == exit_code::ok);
   CHECK(*http::find_value(server.last("DELETE " + breakpoints).query, "stepId") == "a");
 }
 
@@ -338,12 +343,12 @@ TEST_CASE("a workflow is paused and resumed by its id") {
   server.answer(actions + "pause", 200, R"({"action":"PAUSE","message":"Paused workflow [wf]"})");
   server.answer(actions + "resume", 200, R"({"action":"RESUME","message":"Resumed it"})");
   shell sh;
-  CHECK(sh.run({"pause", "wf", "-s", server.url()}) == exit_code::ok);
+  CHECK(sh.run({"workflow", "pause", "wf", "-s", server.url()}) == exit_code::ok);
   CHECK(sh.said() == "Paused workflow [wf]\n");
   shell other;
-  CHECK(other.run({"resume", "wf", "-s", server.url()}) == exit_code::ok);
+  CHECK(other.run({"workflow", "resume", "wf", "-s", server.url()}) == exit_code::ok);
   CHECK(other.said() == "Resumed it\n");
-  CHECK(other.run({"resume", "wf", "3", "-s", server.url()}) == exit_code::usage);
+  CHECK(other.run({"workflow", "resume", "wf", "3", "-s", server.url()}) == exit_code::usage);
 }
 
 TEST_CASE("push sends YAML as YAML and JSON as JSON") {
@@ -515,20 +520,14 @@ TEST_CASE("a start that is repeated keeps its request id and finds its run") {
   CHECK(contains(sh.complained(), ids[0]));
 }
 
-TEST_CASE("a repeated start asks for the run of its request id, or searches an earlier release") {
+TEST_CASE("a repeated start asks for the run of its request id") {
   fake_server server;
   const std::string base = "/api/v3/workflows/wf";
   server.answer("POST " + base + "/versions/1/actions/start", 200, R"({"status":"DUPLICATED"})");
   server.answer("GET " + base + "/requests/known", 200, R"({"workflow_instance_id":7})");
-  server.answer("GET " + base + "/instances", 200,
-                R"({"page_info":{"has_next_page":true,"end_cursor":"9"}})");
-  server.answer("GET " + base + "/instances", 200,
-                R"({"elements":[{"workflow_uuid":"other","workflow_instance_id":8}]})");
-  for (const auto& [id, number] : {std::pair{"known", 7}, std::pair{"other", 8}}) {
-    const auto run = start_run({server.url(), "ann"}, {"wf", "1"}, {}, id);
-    REQUIRE(run.has_value());
-    CHECK(started_run(*run).instance_id == number);
-  }
+  const auto run = start_run({server.url(), "ann"}, {"wf", "1"}, {}, "known");
+  REQUIRE(run.has_value());
+  CHECK(started_run(*run).instance_id == 7);
 }
 
 TEST_CASE("a list of signals follows short pages and prints no control characters") {
@@ -537,7 +536,7 @@ TEST_CASE("a list of signals follows short pages and prints no control character
     "elements":[{"seq_id":2,"params":{"k\u0007":"a\u001b[2J\nb"}}]})");
   server.answer("GET /api/v3/signals", 200, R"({"elements":[{"seq_id":1}]})");
   shell sh;
-  CHECK(sh.run({"signal", "s", "--list", "-s", server.url()}) == exit_code::ok);
+  CHECK(sh.run({"signal", "events", "s", "-s", server.url()}) == exit_code::ok);
   CHECK(sh.said() == "#2  k=\"a\\u001b[2J\\nb\"\n#1\n");
 }
 
@@ -593,7 +592,7 @@ TEST_CASE("watch goes on when the stream breaks off") {
   server.answer("GET " + path, 200, progress("STOPPED", "STOPPED"));
   server.stream(path + "/stream", {{"", progress("IN_PROGRESS", "RUNNING")}});
   shell sh;
-  CHECK(sh.run({"watch", "wf", "-s", server.url()}) == exit_code::run_failed);
+  CHECK(sh.run({"run", "watch", "wf", "-s", server.url()}) == exit_code::run_failed);
   CHECK(contains(sh.said(), "STOPPED  wf/3"));
 }
 
@@ -604,7 +603,7 @@ TEST_CASE("watch asks again and again where there is no stream") {
   server.answer("GET " + path, 200, progress("IN_PROGRESS", "RUNNING"));
   server.answer("GET " + path, 200, progress("SUCCEEDED", "SUCCEEDED"));
   shell sh;
-  CHECK(sh.run({"watch", "wf", "-s", server.url()}) == exit_code::ok);
+  CHECK(sh.run({"run", "watch", "wf", "-s", server.url()}) == exit_code::ok);
 }
 
 TEST_CASE("watch -o json prints every answer on a line") {
@@ -613,30 +612,30 @@ TEST_CASE("watch -o json prints every answer on a line") {
   const auto path = instance + "/runs/1/progress";
   server.answer("GET " + path, 200, progress("SUCCEEDED", "SUCCEEDED"));
   shell sh;
-  CHECK(sh.run({"watch", "wf", "-o", "json", "-s", server.url()}) == exit_code::ok);
+  CHECK(sh.run({"run", "watch", "wf", "-o", "json", "-s", server.url()}) == exit_code::ok);
   auto answer = read_json(sh.said());
   REQUIRE(answer.has_value());
   CHECK(text_of(*answer, "status") == "SUCCEEDED");
 }
 
-TEST_CASE("permits lists tags, and sets and removes the limit of one") {
+TEST_CASE("limit lists tags, and sets and removes the limit of one") {
   fake_server server;
   const std::string path = "/api/v3/tag-permits";
   server.answer("GET " + path, 200, R"({"tag":"gpu","max_allowed":2,"timeline":[],"elements":[]})");
   server.answer("POST " + path, 200, "");
   server.answer("DELETE " + path, 200, "");
   shell sh;
-  CHECK(sh.run({"permits", "-o", "text", "-s", server.url()}) == exit_code::ok);
+  CHECK(sh.run({"limit", "-o", "text", "-s", server.url()}) == exit_code::ok);
   CHECK(contains(sh.said(), "No tag has a limit"));
-  CHECK(sh.run({"permits", "gpu", "2", "-o", "text", "-s", server.url()}) == exit_code::ok);
+  CHECK(sh.run({"limit", "set", "gpu", "2", "-o", "text", "-s", server.url()}) == exit_code::ok);
   CHECK(contains(sh.said(), "limit       2"));
-  CHECK(sh.run({"permits", "gpu", "--remove", "-s", server.url()}) == exit_code::ok);
+  CHECK(sh.run({"limit", "delete", "gpu", "-s", server.url()}) == exit_code::ok);
   std::string asked;
   for (const auto& x : server.asked())
     asked += x.method + " " + x.body + "; ";
   CHECK(asked == R"(GET ; POST {"tag":"gpu","max_allowed":2}; GET ; DELETE ; )");
-  for (const words& wrong : {words{"permits", "gpu", "-1"}, words{"permits", "--remove"},
-                             words{"permits", "gpu", "2", "--remove"}})
+  for (const words& wrong : {words{"limit", "set", "gpu", "-1"}, words{"limit", "delete"},
+                             words{"limit", "delete", "gpu", "2"}})
     CHECK(sh.run(wrong) == exit_code::usage);
 }
 

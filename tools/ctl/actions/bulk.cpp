@@ -1,6 +1,5 @@
 #include "tools/ctl/actions/bulk.hpp"
 
-#include "runtime/base/error_reasons.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "tools/ctl/actions/planned.hpp"
 #include "tools/ctl/api/address.hpp"
@@ -13,8 +12,8 @@
 // The filter flags that select workflows (`--project`, `--tag` and so on), and the commands' forms
 // that act on many workflows or runs. One function translates the flags, for the query of a list
 // and for the filter of a bulk action, so both select the same. Pausing by filter is a bulk action,
-// which continues on the server if the command is interrupted. If the server rejects that, as an
-// older one does, the paged route is used instead. Acting on all workflows needs an explicit
+// which continues on the server if the command is interrupted. If the server rejects that, the
+// paged route is used instead. Acting on all workflows needs an explicit
 // `--all`.
 namespace tutti::ctl {
 
@@ -47,11 +46,8 @@ result<json_value> pause_by_filter(const invocation& call, const std::string& ac
 result<json_value> pause_by_sweep(const invocation& call, const std::string& action) {
   const auto link = call.link();
   auto created = post_bulk_action(link, {{"action", action}, {"filter", bulk_filter(call)}});
-  // The paged route also works with an older release, and lists each workflow that is not
-  // permitted.
-  if (!created
-      && (exit_code_of_error(created.error().code) == exit_code::refused
-          || created.error().reason == error_reason::upgrade_pending))
+  // The paged route changes the permitted workflows, and lists the others.
+  if (!created && exit_code_of_error(created.error().code) == exit_code::refused)
     return pause_by_filter(call, action, false);
   const auto stored
     = TUTTI_TRY(created ? await_bulk_action(link, std::move(*created), std::chrono::minutes{10})

@@ -106,8 +106,7 @@ exit_code submit_bulk_action(const invocation& call, boost::json::object body) {
   if (call.given.has("plan"))
     options.emplace_back("plan_id", call.given.text("plan"));
   const auto link = call.link();
-  const auto query = with_plan_options(link, {}, options);
-  auto response = query ? post_bulk_action(link, std::move(body), *query) : query.error();
+  auto response = post_bulk_action(link, std::move(body), with_plan_options({}, options));
   if (!response)
     return report(call, response.error());
   if (number_of(*response, "item_count") == 0 && member(*response, "bulk_action_id").is_null()

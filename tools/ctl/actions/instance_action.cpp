@@ -17,13 +17,13 @@ std::string next_after_instance_action(const error& why, const address& asked) {
   return why.code == ec::not_found ? "tutti workflow list" : "tutti get " + instance_words(asked);
 }
 
-result<address> read_target(const invocation& call, bool instance_needed) {
+result<address> read_target(const invocation& call) {
   auto asked = read_address(call.given.words);
   if (!asked || !asked->step_id.empty())
     return asked;
   const auto& last = call.given.words.back();
   const bool latest_named = last == "latest" || last.find("/latest") != std::string::npos;
-  if (instance_needed && asked->instance_id == 0 && !latest_named)
+  if (asked->instance_id == 0 && !latest_named)
     return error{ec::bad_request, "RUN is missing; specify a number or 'latest'"};
   return asked;
 }
@@ -38,10 +38,10 @@ std::string instance_action_page(const json_value& answer, const look& how) {
   return text + (said.empty() ? "" : "  " + one_line(said)) + "\n";
 }
 
-exit_code end_instance(const invocation& call, std::string_view action, bool instance_needed) {
+exit_code end_instance(const invocation& call, std::string_view action) {
   if (call.given.has("all"))
     return act_on_all_runs(call, action);
-  auto asked = read_target(call, instance_needed);
+  auto asked = read_address(call.given.words);
   if (!asked)
     return report_usage(call, asked.error().message);
   if (!asked->step_id.empty())

@@ -12,12 +12,12 @@ std::string instance_words(const address& x);
 /// The command to suggest after an error.
 std::string next_after_instance_action(const error& why, const address& asked);
 
-/// Reads `ID [RUN [STEP]]` from the arguments.
-result<address> read_target(const invocation& call, bool instance_needed);
+/// Reads `ID RUN [STEP]` from the arguments.
+result<address> read_target(const invocation& call);
 
 std::string instance_action_page(const json_value& answer, const look& how);
 
 /// `stop` or `kill`, of an instance, a step or all runs.
-exit_code end_instance(const invocation& call, std::string_view action, bool instance_needed);
+exit_code end_instance(const invocation& call, std::string_view action);
 
 } // namespace tutti::ctl

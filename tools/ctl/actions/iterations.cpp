@@ -73,7 +73,6 @@ exit_code list_iterations(const invocation& call, const step_place& loop) {
              .rows = {},
              .status_column = 2};
   for (const auto& x : elements_of(*page, "elements")) {
-    // A server up to 0.5.0 has no timing.
     const auto& timing = member(x, "timing");
     const auto duration_ms = timing.is_null() ? number_of(x, "duration_ms")
                                               : number_of(timing, "worked_ms");

@@ -33,9 +33,8 @@ plan_options plan_options_of(const arguments& given) {
 
 result<json_value> send_action(const invocation& call, std::string_view method,
                                const std::string& target, const std::string& body) {
-  const auto link = call.link();
-  const auto planned = TUTTI_TRY(with_plan_options(link, target, plan_options_of(call.given)));
-  return link.send(method, planned, body, body.empty() ? "" : "application/json");
+  return call.link().send(method, with_plan_options(target, plan_options_of(call.given)), body,
+                          body.empty() ? "" : "application/json");
 }
 
 exit_code print_action_plan(const invocation& call, const json_value& plan) {

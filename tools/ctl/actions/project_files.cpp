@@ -25,11 +25,8 @@ std::filesystem::path python_project_root(std::filesystem::path directory) {
 
 result<boost::json::array> project_files_of_run(const server_link& link,
                                                 const std::string& run_target) {
-  const auto response = link.get(run_target + "/project-files");
-  if (!response && response.error().code == ec::not_found) // Release 0.4.0 has no such files.
-    return boost::json::array{};
-  TUTTI_TRY(response);
-  auto files = elements_of(*response, "files");
+  const auto response = TUTTI_TRY(link.get(run_target + "/project-files"));
+  auto files = elements_of(response, "files");
   for (auto& file : files)
     if (auto* fields = file.if_object())
       (*fields)["kind"] = "project";

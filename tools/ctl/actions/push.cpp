@@ -7,11 +7,11 @@
 #include "runtime/base/shell_word.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/engine/messages/blob_reasons.hpp"
-#include "tools/ctl/actions/send_definition.hpp"
 #include "tools/ctl/api/address.hpp"
 #include "tools/ctl/api/blobs.hpp"
 #include "tools/ctl/api/start_run.hpp"
 #include "tools/ctl/python_export.hpp"
+#include "tools/ctl/untracked_files.hpp"
 
 #include <algorithm>
 
@@ -94,7 +94,7 @@ result<json_value> push_traced(const invocation& call, const server_link& link,
   auto definition = TUTTI_TRY(read_json(file.text));
   apply_pins(definition, all, earlier);
   add_python_source(call, definition, file.name);
-  auto response = send_definition(link, "POST", target, file, compact(definition));
+  auto response = link.send("POST", target, compact(definition), file.content_type());
   if (response || response.error().reason != error_reason::owner_required
       || !definition.is_object())
     return response;
@@ -126,19 +126,21 @@ result<json_value> push_definition(const invocation& call, const server_link& li
   const auto& file = all.files[earlier.size()];
   if (file.incomplete)
     return *file.incomplete;
-  const auto target
-    = TUTTI_TRY(with_plan_options(link,
-                                  std::string{"/api/v3/workflows"} + (file.json ? "" : "/yaml")
-                                    + (if_changed ? "?if_changed=true" : ""),
-                                  options));
+  if (earlier.empty())
+    TUTTI_TRY(check_undecided_files(link, all.files));
+  const auto target = with_plan_options(std::string{"/api/v3/workflows"}
+                                          + (file.json ? "" : "/yaml")
+                                          + (if_changed ? "?if_changed=true" : ""),
+                                        options);
   const auto is_dry_run = std::ranges::count(options, "dry_run", &plan_options::value_type::first)
                           > 0;
   const auto workflow_id = file.bundles.empty() || is_dry_run ? ""
                                                               : text_of(workflow_of(file), "id");
   TUTTI_TRY(upload_bundles(call, link, file, workflow_id));
   const auto send = [&] {
-    return file.traced ? push_traced(call, link, target, all, earlier)
-                       : send_definition(link, "POST", target, file, text_with_source(call, file));
+    return file.traced
+             ? push_traced(call, link, target, all, earlier)
+             : link.send("POST", target, text_with_source(call, file), file.content_type());
   };
   return workflow_id.empty() ? send() : send_with_bundles(call, link, file, send);
 }
@@ -167,6 +169,8 @@ result<json_value> push_trial(const invocation& call, const server_link& link,
   const auto& file = all.files[earlier.size()];
   if (file.incomplete)
     return *file.incomplete;
+  if (earlier.empty())
+    TUTTI_TRY(check_undecided_files(link, all.files));
   auto text = file.text;
   if (auto definition = file.traced ? read_json(text) : error{}) {
     pin_trials(*definition, all, earlier);
@@ -202,7 +206,7 @@ push_outcome push_each(const invocation& call, const definition_set& definitions
 result<definition_set> load_definitions(const invocation& call, const std::string& argument) {
   if (python_file_of(argument))
     return export_python_workflows(call, argument);
-  auto file = TUTTI_TRY(read_definition(argument));
+  auto file = TUTTI_TRY(read_definition(call, argument));
   definition_set definitions;
   definitions.files.push_back(std::move(file));
   return definitions;

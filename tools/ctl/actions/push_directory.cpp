@@ -3,12 +3,11 @@
 #include "tools/ctl/actions/planned_push.hpp"
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/actions/push_template.hpp"
-#include "tools/ctl/actions/send_definition.hpp"
-#include "tools/ctl/api/plans.hpp"
 #include "tools/ctl/api/start_run.hpp"
 #include "tools/ctl/document_kinds.hpp"
 #include "tools/ctl/output/plan_pages.hpp"
 #include "tools/ctl/project/loading.hpp"
+#include "tools/ctl/untracked_files.hpp"
 
 #include <algorithm>
 #include <map>
@@ -33,7 +32,7 @@ result<std::vector<definition_file>> read_directory(const invocation& call,
   const auto names = TUTTI_TRY(definitions_in(directory));
   std::vector<definition_file> files;
   for (const auto& name : names) {
-    auto file = TUTTI_TRY(read_definition(name));
+    auto file = TUTTI_TRY(read_definition(call, name));
     files.push_back(std::move(file));
   }
   std::stable_partition(files.begin(), files.end(),
@@ -51,7 +50,7 @@ result<std::vector<diagnostic>> errors_before_push(const server_link& link,
   if (file.kind() || file.incomplete)
     return examine(file).mistakes;
   const auto route = std::string{"/api/v3/workflows/actions/validate"} + (file.json ? "" : "/yaml");
-  const auto response = send_definition(link, "PUT", route, file, file.text);
+  const auto response = link.send("PUT", route, file.text, file.content_type());
   if (response)
     return std::vector<diagnostic>{};
   if (is_maestro_template(file.text))
@@ -64,6 +63,8 @@ result<std::vector<diagnostic>> errors_before_push(const server_link& link,
 
 /// Prints the errors and warnings of all files. @returns whether there is no error
 result<bool> check_directory(const invocation& call, const std::vector<definition_file>& files) {
+  for (const auto& file : files)
+    TUTTI_TRY(check_undecided_files(call.link(), {&file, 1}));
   auto valid = true;
   std::map<std::string, std::string> first_files;
   for (const auto& file : files) {
@@ -98,7 +99,7 @@ bool calls_one_of(const json_value& part, const std::set<std::string>& workflow_
 /// they can be caused by files that are not pushed yet.
 status check_directory_permissions(const server_link& link,
                                    const std::vector<definition_file>& files) {
-  if (files.size() < 2 || !require_plan_support(link, "dry runs"))
+  if (files.size() < 2)
     return unit{};
   std::set<std::string> earlier_ids;
   for (const auto& file : files) {

@@ -70,9 +70,7 @@ result<json_value> post_rerun(const invocation& call, const std::string& focus, 
   plan_options options{{"dry_run", is_dry_run ? "true" : "false"}};
   if (checks_plan && call.given.has("plan"))
     options.emplace_back("plan_id", call.given.text("plan"));
-  const auto link = call.link();
-  const auto query = with_plan_options(link, {}, options);
-  return query ? post_bulk_action(link, std::move(body), *query) : query.error();
+  return post_bulk_action(call.link(), std::move(body), with_plan_options({}, options));
 }
 
 /// Checks after the rerun that the selected partitions exist. A run can succeed without announcing

@@ -1,7 +1,6 @@
 #include "tools/ctl/actions/run_address.hpp"
 
 #include "config/options/values.hpp"
-#include "runtime/base/list_text.hpp"
 #include "tools/ctl/actions/calls.hpp"
 #include "tools/ctl/actions/iterations.hpp"
 #include "tools/ctl/api/iteration_address.hpp"
@@ -59,9 +58,10 @@ status require_latest_attempt(const server_link& link, const address& named) {
 /// Handles the address of a run in a command that takes a workflow. A list uses the run's workflow.
 /// A command that changes the workflow fails, since it would affect more than the user has named.
 status resolve_workflow_argument(const command& target, invocation& call) {
-  constexpr std::string_view lists[] = {"runs", "failed", "late", "starts", "upcoming", "versions"};
-  constexpr std::string_view changes[] = {"workflow delete", "workflow disable", "workflow enable",
-                                          "workflow rollback"};
+  constexpr std::string_view lists[] = {"runs", "upcoming", "versions"};
+  constexpr std::string_view changes[] = {"workflow delete", "workflow disable",
+                                          "workflow enable", "workflow rollback",
+                                          "workflow pause",  "workflow resume"};
   auto& word = call.given.words.front();
   if (word.find('/') == std::string::npos)
     return unit{};
@@ -76,14 +76,6 @@ status resolve_workflow_argument(const command& target, invocation& call) {
 }
 
 } // namespace
-
-void join_spelled_out_attempt(std::vector<std::string>& words) {
-  const auto parts = words.size() == 1 ? split_list(words.front(), ' ') : words;
-  if (parts.size() != 3 || parts[1] != "run" || std::ranges::count(parts[0], '/') != 1)
-    return;
-  if (const auto joined = parts[0] + "." + parts[2]; read_address({joined}))
-    words = {joined};
-}
 
 status resolve_run_address(const command& target, invocation& call) {
   if (call.given.words.empty())

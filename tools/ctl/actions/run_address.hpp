@@ -7,9 +7,6 @@
 /// Lets every command that takes a run accept all addresses that Tutti prints.
 namespace tutti::ctl {
 
-/// Rewrites `ID/RUN run ATTEMPT`, which the Python client and older servers print.
-void join_spelled_out_attempt(std::vector<std::string>& words);
-
 /// Resolves `ID/RUN.ATTEMPT` and `ID/RUN/ATTEMPT`. Fails if the command would otherwise act on
 /// another attempt than the named one.
 status resolve_run_address(const command& target, invocation& call);

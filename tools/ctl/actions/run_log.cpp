@@ -2,7 +2,6 @@
 
 #include "config/options/values.hpp"
 #include "runtime/base/list_text.hpp"
-#include "tools/ctl/api/failed_steps.hpp"
 #include "tools/ctl/output/log_filter.hpp"
 #include "tools/ctl/output/statuses.hpp"
 #include "tools/ctl/output/text.hpp"
@@ -117,20 +116,6 @@ private:
   std::int64_t count_ = 0;
   bool is_count_exact_ = true;
 };
-
-/// A server up to 0.4.0 has no tree. Its log lacks the iterations, so loops count as truncated.
-result<json_value> read_flat_log(const server_link& link, const run_name& run,
-                                 const run_log_query& query) {
-  auto target = run.path() + "/logs?limit=" + std::to_string(query.line_max) + query.filters;
-  for (const auto& step : query.steps)
-    target += "&step=" + client::percent_encode(step);
-  auto log = TUTTI_TRY(link.get(target));
-  const auto progress = TUTTI_TRY(link.get(run.path() + "/progress"));
-  for (const auto& step : elements_of(progress, "steps"))
-    if (is_loop_step(step) && member(log, "truncated_steps").is_array())
-      log.at("truncated_steps").as_array().push_back(member(step, "step_id"));
-  return log;
-}
 
 void print_log_notes(const invocation& call, const json_value& log) {
   const auto omitted = number_of(log, "match_count") - std::ssize(elements_of(log, "lines"));
@@ -247,13 +232,8 @@ result<json_value> read_run_log(const server_link& link, const run_name& run,
   std::set<std::string> paths{query.steps.begin(), query.steps.end()};
   if (paths.empty())
     paths.emplace();
-  for (const auto& path : paths) {
-    const auto added = tail.add_subtree(run, path);
-    // Tell an unknown step from an older server, which does not have the route at all.
-    if (!added && added.error().code == ec::not_found && !link.get(run.path() + "/tree?first=0"))
-      return read_flat_log(link, run, query);
-    TUTTI_TRY(added);
-  }
+  for (const auto& path : paths)
+    TUTTI_TRY(tail.add_subtree(run, path));
   return std::move(tail).take();
 }
 

@@ -21,7 +21,7 @@ std::string named_file(const invocation& call) {
 } // namespace
 
 bool needs_own_node(const invocation& call) {
-  return call.given.has("data")
+  return call.has_own_node || call.given.has("data")
          || !(call.server_named || selects_environment(call)
               || (!call.given.has("in-place") && call.link().answers()));
 }

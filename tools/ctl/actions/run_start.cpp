@@ -10,9 +10,9 @@
 #include "tools/ctl/actions/run_wait.hpp"
 #include "tools/ctl/actions/show.hpp"
 #include "tools/ctl/actions/web_pages.hpp"
-#include "tools/ctl/api/plans.hpp"
 #include "tools/ctl/api/start_run.hpp"
 #include "tools/ctl/api/trials.hpp"
+#include "tools/ctl/dev/in_place.hpp"
 #include "tools/ctl/dev/notices.hpp"
 #include "tools/ctl/output/pages.hpp"
 #include "tools/ctl/project/personal_environment.hpp"
@@ -109,17 +109,19 @@ push_outcome push_run_request(const invocation& call, const server_link& link,
 exit_code wait_and_download(const invocation& call, const run_request& request,
                             const server_link& link, const run_name& run, embedded_node* node) {
   auto& err = call.err();
-  call.around.interrupts.set([&err, name = with_plain_names(run_operands(run), call.how), node] {
-    if (node) {
-      node->stop();
-      err << "\ntutti: interrupted; the run continues when a node starts again: tuttid --data "
-          << node->data_folder() << "\n";
-    } else {
-      err << "\ntutti: interrupted; the run continues. Next: tutti run watch " << name
-          << ", or tutti stop " << name << "\n";
-    }
-    err << std::flush;
-  });
+  const auto start_command = node ? local_server_command(call, node->data_folder()) : "";
+  call.around.interrupts.set(
+    [&err, start_command, name = with_plain_names(run_operands(run), call.how), node] {
+      if (node) {
+        node->stop();
+        err << "\ntutti: interrupted; the run continues when a node starts again: " << start_command
+            << "\n";
+      } else {
+        err << "\ntutti: interrupted; the run continues. Next: tutti run watch " << name
+            << ", or tutti stop " << name << "\n";
+      }
+      err << std::flush;
+    });
   const auto code = wait_for_run_end(call, link, run, request.file() && request.file()->traced,
                                      node);
   if (!call.given.has("download") || (code != exit_code::ok && code != exit_code::run_failed))
@@ -132,8 +134,6 @@ exit_code wait_and_download(const invocation& call, const run_request& request,
 
 exit_code start_and_wait(const invocation& call, run_request& request, const server_link& link,
                          embedded_node* node, bool& may_have_run) {
-  if (const auto ok = request.is_trial ? require_plan_support(link, "trials") : unit{}; !ok)
-    return report(call, ok.error());
   if (node || request.is_trial)
     inline_project_calendars(call.given.words.front(), request);
   const auto pushed = push_run_request(call, link, request);

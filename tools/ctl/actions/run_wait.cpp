@@ -84,7 +84,7 @@ text_lines next_commands_after(const invocation& call, const run_progress& last,
 
 void print_stopped_node(const invocation& call, const embedded_node& node) {
   call.out() << "The node of this run has stopped. To run these commands, start it again: "
-             << "tuttid --data " << node.data_folder() << "\n";
+             << local_server_command(call, node.data_folder()) << "\n";
   if (node.temporary())
     call.out() << "After a fix: tutti run " << printable(shell_operand(call.given.words.front()))
                << ". To restart from the failed step instead, keep 'tutti dev' running.\n";

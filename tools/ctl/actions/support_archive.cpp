@@ -77,9 +77,7 @@ exit_code write_support_archive(const invocation& call) {
     if (other)
       add_report_files(files, node, *other);
     else
-      page += "Node " + std::to_string(node) + " is missing: "
-              + (other.error().code == ec::not_found ? "it runs an older release"
-                                                     : one_line(other.error().message))
+      page += "Node " + std::to_string(node) + " is missing: " + one_line(other.error().message)
               + "\n";
   }
   boost::json::object summary{{"create_time", now}, {"nodes", included}, {"missing", missing}};

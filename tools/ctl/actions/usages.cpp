@@ -80,10 +80,13 @@ std::string usages_page(const invocation& call, const table& shown, const json_v
 
 command usages_subcommand(std::string_view summary, std::vector<flag> flags) {
   const auto run = [](const invocation& call) {
-    auto with_kind = call;
-    with_kind.given.words = {call.command_name.substr(0, call.command_name.find(' ')),
-                             call.given.words.front()};
-    return run_as("usages", with_kind);
+    const auto& name = call.given.words.front();
+    const auto usages = get_usages(call, call.command_name.substr(0, call.command_name.find(' ')),
+                                   name);
+    if (!usages)
+      return report(call, usages.error(), "tutti help " + call.command_name);
+    print(call, *usages, usages_text(call, *usages, name));
+    return exit_code::ok;
   };
   return {.name = "usages",
           .summary = summary,
@@ -118,7 +121,7 @@ void warn_about_remaining_users(const invocation& call, const std::string& kind,
                       ? text_of(others.front(), "kind") + " " + text_of(others.front(), "name")
                       : "workflow " + text_of(workflows.front(), "workflow_id");
   call.err() << "tutti: warning: the " << one_line(user) << " still uses this " << kind
-             << "; list all dependents with: tutti usages " << kind << " "
+             << "; list all dependents with: tutti " << kind << " usages "
              << one_line(shell_operand(name)) << "\n";
 }
 

@@ -21,7 +21,7 @@ std::string usages_text(const invocation& call, const json_value& usages, const 
 /// `KIND usages NAME`, for the command that is named after the kind.
 command usages_subcommand(std::string_view summary, std::vector<flag> flags = {});
 
-/// After a deletion. An older server cannot tell, so a failure prints nothing.
+/// After a deletion, which has succeeded, so a failure prints nothing.
 void warn_about_remaining_users(const invocation& call, const std::string& kind,
                                 const std::string& name);
 

@@ -35,8 +35,7 @@ result<json_value> upload_pieces(const server_link& link, const std::string& pat
     restarts += next <= offset ? 1 : 0;
     offset = next;
   }
-  return error{ec::io, "the upload keeps starting over; try again. Until all members "
-                       "are upgraded, send it to one node, not through a load balancer"};
+  return error{ec::io, "the upload keeps starting over; try again"};
 }
 
 status download_blob(const server_link& link, const std::string& target, std::int64_t size,

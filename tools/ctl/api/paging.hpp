@@ -20,7 +20,7 @@ result<json_value> sum_pages(const server_link& link, const std::string& target,
                              const std::string& method = "GET");
 
 /// For a route that is a summary without `all=true`: the summary if it is complete, else the sum of
-/// the pages. Older servers reject that parameter.
+/// the pages.
 result<json_value> get_complete(const server_link& link, const std::string& target);
 
 /// Up to `count` elements of a list behind `cursor`, as one page. Asks again where the server

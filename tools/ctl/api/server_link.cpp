@@ -1,8 +1,6 @@
 #include "tools/ctl/api/server_link.hpp"
 
-#include "actors/node/version.hpp"
 #include "tools/ctl/api/answer.hpp"
-#include "tools/ctl/api/older_server.hpp"
 
 #include <algorithm>
 #include <thread>
@@ -56,27 +54,13 @@ result<json_value> server_link::get(const std::string& target, patience timeout)
 result<json_value> server_link::send(std::string_view method, const std::string& target,
                                      const std::string& body, std::string_view content_type,
                                      patience timeout) const {
-  const request what{method, target, body, content_type, timeout};
-  return with_remedy(what, answer_of(call(what)));
+  return answer_of(call({method, target, body, content_type, timeout}));
 }
 
 result<json_value> server_link::send_again(std::string_view method, const std::string& target,
                                            const std::string& body,
                                            std::string_view content_type) const {
-  const request what{method, target, body, content_type};
-  return with_remedy(what, answer_of(call_with_retries(what)));
-}
-
-/// Adds the remedy to the rejection of a field or parameter that the server is too old for.
-result<json_value> server_link::with_remedy(const request& what, result<json_value> answer) const {
-  if (answer || answer.error().code != ec::bad_request)
-    return answer;
-  const auto read_openapi = [this] {
-    auto document = answer_of(call({.method = "GET", .target = "/api/v3/openapi.json"}));
-    return document ? std::move(*document) : json_value{};
-  };
-  return explain_older_server(answer.error(), {what.method, what.target, what.body},
-                              actors::program_version, read_openapi);
+  return answer_of(call_with_retries({method, target, body, content_type}));
 }
 
 result<std::string> server_link::get_range(const std::string& target, std::int64_t offset,
@@ -149,26 +133,7 @@ status server_link::events(const std::string& target, const on_event& take,
   return unit{};
 }
 
-/// An older server would ignore the header, and act on production.
-// NOLINTNEXTLINE(misc-no-recursion): the inner request selects no environment
-status server_link::require_environments() const {
-  if (environment_.empty() || has_environments_)
-    return unit{};
-  auto plain = *this;
-  plain.environment_.clear();
-  const auto response = answer_of(plain.call({.method = "GET", .target = "/api/v3/capabilities"}));
-  if (!response && response.error().code != ec::not_found)
-    return response.error();
-  has_environments_ = response && std::ranges::count(strings_of(*response, "capabilities"), "environments") > 0;
-  if (has_environments_)
-    return unit{};
-  return bad_request("cannot select the environment " + environment_
-                     + ": a member of the cluster is too old for environments; upgrade it");
-}
-
 result<client::client_response> server_link::call(const request& what) const {
-  if (auto ok = what.target.starts_with("/api/") ? require_environments() : unit{}; !ok)
-    return ok.error();
   auto to = connection();
   if (!to)
     return to.error();

@@ -86,8 +86,6 @@ private:
     std::string_view range{};
   };
 
-  result<json_value> with_remedy(const request& what, result<json_value> answer) const;
-  status require_environments() const;
   result<client::client_response> call(const request& what) const;
   result<client::client_response> call_with_retries(const request& what) const;
   result<client::http_client*> connection() const;
@@ -98,7 +96,6 @@ private:
   std::string user_;
   std::string trial_;
   std::string environment_;
-  mutable bool has_environments_ = false; ///< the server has confirmed it
   on_delay delayed_;
   std::function<void()> incomplete_;
   client::credentials login_;

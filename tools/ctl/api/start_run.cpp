@@ -17,34 +17,10 @@ namespace json = boost::json;
 
 namespace {
 
-/// For servers of releases that cannot look up a request id. Their pages have no limit in bytes,
-/// so these are small.
-result<json_value> search_instances(const server_link& link, const std::string& workflow_id,
-                                    const std::string& uuid) {
-  constexpr int pages_max = 200;
-  const auto target = workflow_path(workflow_id) + "/instances?first=5&aggregated=false&cursor=";
-  std::string cursor;
-  for (int i = 0; i < pages_max; ++i) {
-    auto page = link.get(target + client::percent_encode(cursor));
-    if (!page)
-      return page;
-    for (const auto& x : elements_of(*page, "elements"))
-      if (text_of(x, "workflow_uuid") == uuid)
-        return x;
-    cursor = next_cursor(*page);
-    if (cursor.empty())
-      break;
-  }
-  return error{ec::not_found, "the run of workflow '" + workflow_id + "' with the request id "
-                                + uuid + " was started, but is not among its latest runs"};
-}
-
 /// The answer to a repeated start does not name the run that the first one made.
 result<json_value> find_started(const server_link& link, const std::string& workflow_id,
                                 const std::string& uuid) {
   auto run = link.send_again("GET", workflow_path(workflow_id) + "/requests/" + uuid, {}, {});
-  if (!run && run.error().code == ec::not_found)
-    run = search_instances(link, workflow_id, uuid);
   if (!run)
     return run;
   return json_value(json::object{{"workflow_id", workflow_id},

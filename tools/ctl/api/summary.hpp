@@ -7,7 +7,7 @@
 namespace tutti::ctl {
 
 /// The server's summary of a run, or of the node at `path`, such as `each[x=a]/load` or `fit#3`.
-/// Null if it cannot be read, as from a server up to 0.5.0. A command then prints what it has.
+/// Null if it cannot be read. A command then prints what it has.
 json_value summary_or_null(const server_link& link, const run_name& run,
                            const std::string& path = {});
 

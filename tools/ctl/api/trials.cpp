@@ -1,7 +1,6 @@
 #include "tools/ctl/api/trials.hpp"
 
 #include "tools/ctl/api/follow.hpp"
-#include "tools/ctl/api/plans.hpp"
 
 namespace tutti::ctl {
 
@@ -34,7 +33,6 @@ result<json_value> start_single_step(const server_link& link, const version_name
 
 result<json_value> test_connection(const server_link& link, const std::string& name,
                                    const wait_listener& on_wait) {
-  TUTTI_TRY(require_plan_support(link, "connection tests"));
   auto outcome = TUTTI_TRY(await_test_result(
     link,
     link.send_again("POST", "/api/v3/connections/actions/test?name=" + client::percent_encode(name),
@@ -46,7 +44,6 @@ result<json_value> test_connection(const server_link& link, const std::string& n
 
 result<json_value> preview_source(const server_link& link, const std::string& workflow_id,
                                   const json_value& source, const wait_listener& on_wait) {
-  TUTTI_TRY(require_plan_support(link, "previews"));
   boost::json::object body;
   body["from"] = source;
   return await_test_result(link,

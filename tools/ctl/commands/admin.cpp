@@ -1,9 +1,8 @@
 #include "tools/ctl/actions/support_archive.hpp"
-#include "tools/ctl/command.hpp"
+#include "tools/ctl/subcommands/subcommands.hpp"
 
 namespace tutti::ctl {
 
-/// Its other subcommands come from spellings.cpp.
 command admin_command() {
   return {
     .name = "admin",
@@ -11,7 +10,9 @@ command admin_command() {
     .examples = "  tutti admin doctor\n"
                 "  tutti admin audit --since 7d\n"
                 "  tutti cluster status\n",
-    .subcommands = {support_archive_subcommand()},
+    .subcommands = {support_archive_subcommand(), doctor_subcommand(), audit_subcommand(),
+                    shell_subcommand(), workers_subcommand(), drivers_subcommand(),
+                    verify_subcommand(), restore_subcommand(), recover_subcommand()},
   };
 }
 

@@ -104,7 +104,6 @@ command client_command() {
                 "  tutti client revoke billing\n",
     .subcommands = client_subcommands(),
     .default_subcommand = "list",
-    .tolerates_sibling_flags = true,
   };
 }
 

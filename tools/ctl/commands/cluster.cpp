@@ -26,15 +26,6 @@ std::string list_of(const boost::json::array& numbers, std::size_t most) {
   return numbers.size() > most ? out + ", …" : out;
 }
 
-std::string state_of(const json_value& node) {
-  if (const auto state = text_of(node, "state"); !state.empty())
-    return upper(state);
-  // Servers up to 0.5.0 send only the parts.
-  if (text_of(node, "up") != "true")
-    return "UNREACHABLE";
-  return text_of(node, "read_only") == "true" ? "READ-ONLY" : upper(text_of(node, "mode"));
-}
-
 std::string health_of(const json_value& answer) {
   const auto& shards = member(answer, "shards");
   const auto total = number_of(shards, "total");
@@ -90,8 +81,8 @@ std::string cluster_page(const json_value& answer, const look& how) {
     auto copies = text_of(x, "replicas");
     if (auto filling = number_of(x, "learners"); filling > 0)
       copies += "+" + std::to_string(filling);
-    nodes.rows.push_back({text_of(x, "node"), state_of(x), text_of(x, "leads"), copies,
-                          text_of(x, "jobs") + "/" + text_of(x, "job_slots"),
+    nodes.rows.push_back({text_of(x, "node"), upper(text_of(x, "state")), text_of(x, "leads"),
+                          copies, text_of(x, "jobs") + "/" + text_of(x, "job_slots"),
                           one_line(text_of(x, "http")), one_line(text_of(x, "address")),
                           certificate_of(x), labels_of(x)});
   }
@@ -105,7 +96,6 @@ std::string cluster_page(const json_value& answer, const look& how) {
   return out;
 }
 
-/// The two flags use a route that servers of earlier releases have too.
 exit_code set_cluster(const invocation& call) {
   if (!call.given.words.empty())
     return set_cluster_settings(call);
@@ -142,7 +132,6 @@ exit_code show_cluster(const invocation& call) {
                     ? "tutti admin shell --data DIR -e 'cluster status'"
                     : "tutti node");
   auto page = call.json ? std::string{} : cluster_page(*answer, call.how);
-  // Members of earlier releases do not have this route.
   if (const auto executors = call.json ? answer : call.link().get("/api/v3/executors"))
     if (const auto summary = executor_summary(*executors); !summary.empty())
       page += "\n" + summary + "List the executors with: tutti executor list\n";

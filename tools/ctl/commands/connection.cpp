@@ -108,7 +108,6 @@ command connection_command() {
        {.name = "test",
         .summary = "test a connection from a node",
         .arguments = {"NAME", 1, 1},
-        .flags = {{"namespace", 0, "PREFIX", "has no effect; accepted for older scripts"}},
         .help = "  Runs the test as a step of yours. The exit code is 1 if it fails.\n",
         .run = handle_connection_test},
        {.name = "preview",

@@ -159,17 +159,17 @@ command dev_command() {
     .name = "dev",
     .summary = "start a local server for this directory, and push each change",
     .flags = {{"port", 0, "N", "port of the web UI and the API; 0 selects a free one"},
-              {"in-place", 0, "", "run steps in this directory, as python FILE would"},
-              {"no-in-place", 0, "", "run steps in a copy, although the project sets in_place"},
+              {"in-place", 0, "", "run steps in this directory, even if in_place is false"},
+              {"no-in-place", 0, "", "run steps in a copy, as a shared server does"},
               {"reset", 0, "", "first delete the runs and other data of earlier starts"}},
     .help
     = "  Other commands in the directory use this server, unless --server, TUTTI_SERVER or a\n"
       "  context selects another. Steps run in the active Python environment, or else in .venv.\n"
       "  The default port is that of the last start, at first 8080, or the next free one.\n"
       "  A project that declares environments is deployed to your personal one, or to --env.\n"
-      "  With --in-place, steps get your variables and those of .env, their files stay in the\n"
-      "  directory, and no data is packed or package installed.\n",
-    .examples = "  tutti dev --in-place\n"
+      "  Steps run in this directory, as python FILE would. They get your variables and those of\n"
+      "  .env, their files stay in the directory, and no package is installed.\n",
+    .examples = "  tutti dev\n"
                 "  tutti dev --port 9000 --reset\n",
     .run = handle_dev,
   };

@@ -126,7 +126,7 @@ exit_code handle_get(const invocation& call) {
   auto asked = read_address(call.given.words);
   if (!asked)
     return report_usage(call, asked.error().message);
-  if (call.given.has("definition") || call.given.has("version"))
+  if (call.given.has("version"))
     return get_definition(call, *asked);
   if (call.given.has("run") && call.given.text("run") != "latest") {
     const auto number = config::read_integer(call.given.text("run"), {1, INT64_MAX});
@@ -167,7 +167,6 @@ command get_command() {
     .flags = with_iteration_list_flags(
       {web_flag,
        {"run", 0, "N", "select this attempt of the run, like RUN.N"},
-       {"definition", 0, "", "show the workflow, like 'tutti workflow show'"},
        {"version", 0, "V", "show this version: a number, active, latest or default"}}),
     .help
     = "  RUN defaults to 'latest'. A call of a dynamic workflow is a STEP such as 'load#17'.\n"

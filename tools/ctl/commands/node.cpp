@@ -17,9 +17,6 @@ constexpr std::int64_t join_token_max_ms = ms_per_s * 3600 * 24 * 30;
 
 /// The end of the command to join, and what it needs.
 std::string join_options_text(const boost::json::value& token) {
-  if (!member(token, "options").is_array())
-    return "\n\nWarning: this server is too old to list its options. Add those of the other nodes: "
-           "with another\nretention, blob store or secret key, the new node can lose data.";
   std::string text;
   for (const auto& argument : elements_of(token, "options"))
     if (const auto* word = argument.if_string())
@@ -153,7 +150,6 @@ command node_command() {
                 "  tutti node token --uses 2 --valid 30m -o json | jq -r .token\n",
     .subcommands = node_subcommands(),
     .default_subcommand = "show",
-    .tolerates_sibling_flags = true,
   };
 }
 

@@ -49,9 +49,8 @@ exit_code push_document(const invocation& call, const definition_file& file) {
   if (key == "template")
     return push_template_file(call, file);
   const auto link = call.link();
-  const auto target = with_plan_options(link, std::string{kind.route}, plan_options_of(call.given));
-  const auto response = target ? link.send("POST", *target, file.text, file.content_type())
-                               : target.error();
+  const auto target = with_plan_options(std::string{kind.route}, plan_options_of(call.given));
+  const auto response = link.send("POST", target, file.text, file.content_type());
   if (!response && response.error().code == ec::conflict)
     return report(call, response.error(), "tutti " + key + " list");
   if (!response)

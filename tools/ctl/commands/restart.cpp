@@ -6,7 +6,6 @@
 #include "tools/ctl/actions/step_action.hpp"
 #include "tools/ctl/api/locate.hpp"
 #include "tools/ctl/command.hpp"
-#include "tools/ctl/dev/in_place.hpp"
 #include "tools/ctl/invocation.hpp"
 #include "tools/ctl/run_param.hpp"
 
@@ -26,11 +25,9 @@ exit_code restart_step(const invocation& call, const address& step) {
 
 exit_code handle_restart(const invocation& original) {
   auto call = original;
-  // Scripts keep the version of the run, as on any server, unless it runs in place.
-  if (call.is_dev_server && (call.how.terminal || !in_place_directory(call).empty())
-      && !call.given.has("version"))
+  if (call.is_dev_server && !call.given.has("version"))
     call.given.flags["version"] = {"latest"};
-  auto named = read_target(call, true);
+  auto named = read_target(call);
   if (!named)
     return report_usage(call, named.error().message);
   if (!named->step_id.empty())
@@ -77,7 +74,7 @@ command restart_command() {
       "  pass --from-beginning. With STEP, that step and its downstream steps run again, also\n"
       "  while other branches of the run are in progress. The restart uses the same version of\n"
       "  the definition. To apply a fix, push the file and restart with --version latest.\n"
-      "  Below 'tutti dev', that is the default on a terminal, and always with --in-place.\n",
+      "  Below 'tutti dev', that is the default.\n",
     .examples = "  tutti restart backfill 3\n"
                 "  tutti restart backfill 3 load --dry-run\n"
                 "  tutti restart backfill 3 --version latest\n"

@@ -6,6 +6,7 @@
 #include "tools/ctl/kept_folders.hpp"
 #include "tools/ctl/python_export.hpp"
 #include "tools/ctl/run_param.hpp"
+#include "tools/ctl/subcommands/subcommands.hpp"
 
 // `tutti run`: runs a file or a workflow, on a server or on a node of its own. The parts are in
 // actions/: run_request, run_node, run_start and run_wait.
@@ -86,8 +87,8 @@ command run_command() {
        {"trial", 0, "", "run FILE as your trial, without triggers, hooks or signals"},
        {"only", 0, "STEP", "as --trial, but run only this step; needs --from"},
        {"from", 0, "RUN", "take the inputs of --only from this run, or from latest"},
-       {"in-place", 0, "", "run the steps in this directory, as python FILE would"},
-       {"no-in-place", 0, "", "run them in a copy, although the project sets in_place"},
+       {"in-place", 0, "", "always run the steps in this directory, on a local server"},
+       {"no-in-place", 0, "", "run them in a copy, as a shared server does"},
        {"data", 0, "DIR", "start a node with this data directory for the run"},
        {"download", 0, "DIR", "save the files of the run's steps here when it has finished"}},
     .help
@@ -96,21 +97,23 @@ command run_command() {
       "  argument that is not a file is the id of a workflow on the server. On a terminal the\n"
       "  command shows live progress, what the steps print, and the files that they wrote.\n"
       "  Ctrl-C stops waiting; the run continues.\n"
+      "  To run a workflow that has the name of a subcommand, write: tutti run -- ID\n"
       "  --date selects the first scheduled time of that day, in the schedule's time zone.\n"
       "  The run still starts now. --at delays it, and 'tutti workflow delayed' cancels that.\n"
       "  A trial leaves the workflow and its active version unchanged. It runs as ID.trial-USER,\n"
       "  as do its subworkflows, and is deleted after seven days. A FILE below a project file\n"
-      "  tutti.yaml runs on a server as a trial, unless --env selects an environment. In edition\n"
-      "  2, that deploys the project to your personal environment, trial-USER.\n"
+      "  tutti.yaml runs on a server as a trial, unless --env selects an environment. A trial\n"
+      "  first deploys the project to your personal environment, trial-USER.\n"
       "  A VALUE takes the type of its param in the definition; write lists and maps as JSON.\n"
       "  For other names, an integer is LONG, a decimal is DOUBLE, and true and false are\n"
       "  BOOLEAN. Everything else is STRING, including 007, 3.10 and values in \"quotes\". $name\n"
       "  refers to a param, and $$ is a dollar sign. --literal passes a VALUE unchanged.\n"
       "  If no server is specified and none responds at the default address, the server of\n"
-      "  'tutti dev' is started for this run only. It stores its data in the --data directory, or\n"
-      "  in a temporary directory that is removed unless the run fails. The ten newest "
-      "directories\n"
-      "  of failed runs are kept, as are those that a node has opened since.\n"
+      "  'tutti dev' is started for this run only, and runs the steps in this directory. It "
+      "stores\n"
+      "  its data in the --data directory, or in a temporary directory that is removed unless the\n"
+      "  run fails. The ten newest directories of failed runs are kept, as are those that a node\n"
+      "  has opened since.\n"
       "  The Python interpreter is the first of: TUTTI_PYTHON, the active virtual environment,\n"
       "  your .venv beside FILE or above it, the virtual environment of tutti itself, python3.\n",
     .examples = "  tutti run backfill.yaml\n"
@@ -119,6 +122,7 @@ command run_command() {
                 "  tutti run orders.yaml --only load --from 41\n"
                 "  tutti run orders --date 2026-01-31 --detach\n",
     .run = handle_run,
+    .subcommands = {watch_subcommand(), errors_subcommand(), files_subcommand()},
   };
 }
 

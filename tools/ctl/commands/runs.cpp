@@ -30,16 +30,19 @@ list_row runs_row(const json_value& x) {
           with_failed_hooks(std::move(message), x)};
 }
 
-/// Previews and connection tests are runs too. An older server rejects the filter.
-result<json_value> get_runs_without_previews(const server_link& link, const std::string& target,
-                                             std::int64_t count, std::string cursor) {
-  auto page
-    = get_list(link,
-               target + (target.find('?') == std::string::npos ? "?" : "&") + "hide_previews=true",
-               count, cursor);
-  if (!page && page.error().code == ec::bad_request)
-    return get_list(link, target, count, std::move(cursor));
-  return page;
+list_row late_row(const json_value& x) {
+  auto why = cause_cell(x);
+  if (text_of(x, "late") == "due")
+    why = "was due at " + time_cell(x, "due_time") + (why.empty() ? "" : "; " + why);
+  else if (text_of(x, "late") == "start" && number_of(x, "start_time") != 0)
+    why = "started at " + time_cell(x, "start_time");
+  return {text_of(x, "status"), run_label(x), duration_text(number_of(x, "late_ms")),
+          run_labels(x, "ahead"), why};
+}
+
+exit_code list_late_runs(const invocation& call) {
+  return show_list(call, "late",
+                   {{"STATUS", "RUN", "LATE BY", "AHEAD", "WHY"}, late_row, "No run is late."});
 }
 
 exit_code handle_runs(const invocation& call) {
@@ -47,17 +50,19 @@ exit_code handle_runs(const invocation& call) {
   if (args.has("active") + args.has("failed") + args.has("late") + args.has("status") > 1)
     return report_usage(call, "specify only one of --active, --failed, --late and --status");
   if (args.has("late"))
-    return run_as("late", call);
+    return list_late_runs(call);
   if (args.has("by"))
     return report_usage(call, "--by requires --late");
   if (args.has("failed"))
     return list_failed_runs(call);
-  return show_list(
-    call, args.has("active") ? "runs?status=running,queued" : "runs",
-    {.head = {"STATUS", "RUN", "VERSION", "DATE", "CREATED", "TIME", "WAITED", "MESSAGE"},
-     .row = runs_row,
-     .when_empty = "No run matches.",
-     .get = call.json || !args.words.empty() ? get_list : get_runs_without_previews});
+  std::string target = args.has("active") ? "runs?status=running,queued" : "runs";
+  if (!call.json && args.words.empty())
+    target += args.has("active") ? "&hide_previews=true" : "?hide_previews=true";
+  return show_list(call, target,
+                   {.head = {"STATUS", "RUN", "VERSION", "DATE", "CREATED", "TIME", "WAITED",
+                             "MESSAGE"},
+                    .row = runs_row,
+                    .when_empty = "No run matches."});
 }
 
 } // namespace

@@ -6,10 +6,7 @@
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 #include "tools/ctl/run_param.hpp"
-#include "tools/ctl/script_detection.hpp"
-#include "tools/ctl/spellings.hpp"
-
-#include <algorithm>
+#include "tools/ctl/subcommands/subcommands.hpp"
 
 namespace tutti::ctl {
 
@@ -49,7 +46,8 @@ std::string list_command(const std::string& name) {
   return "tutti signal events " + shell_operand(name);
 }
 
-exit_code list_signals(const invocation& call, const std::string& name) {
+exit_code list_signal_events(const invocation& call) {
+  const auto& name = call.given.words.front();
   const auto number = call.given.has("number") ? call.given.text("number") : std::string{"20"};
   const auto count = config::read_integer(number, {1, 200});
   if (!count)
@@ -58,7 +56,7 @@ exit_code list_signals(const invocation& call, const std::string& name) {
   auto answer = get_list(call.link(), signals_path + "?name=" + client::percent_encode(name),
                          *count, call.given.text("after"));
   if (!answer)
-    return report(call, answer.error(), "tutti signal --list");
+    return report(call, answer.error(), "tutti signal list");
   std::string page;
   const auto* elements = member(*answer, "elements").if_array();
   for (std::size_t i = 0; elements && i < elements->size(); ++i)
@@ -71,9 +69,8 @@ exit_code list_signals(const invocation& call, const std::string& name) {
   return exit_code::ok;
 }
 
-exit_code undeclare_signal(const invocation& call, const std::string& name) {
-  if (call.given.has("list") || sets_params(call.given) || call.given.has("id"))
-    return report_usage(call, "--undeclare cannot be combined with other options");
+exit_code undeclare_signal(const invocation& call) {
+  const auto& name = call.given.words.front();
   const auto response = call.link().send(
     "DELETE", "/api/v3/signal-declarations/" + client::percent_encode(name), {}, {});
   if (!response)
@@ -90,9 +87,8 @@ exit_code send_signal(const invocation& call) {
   json::object body{{"name", json::string_view{name}}, {"params", std::move(*params)}};
   if (call.given.has("id"))
     body["request_id"] = json::string_view{call.given.text("id")};
-  // The released spelling reports a duplicate as an error.
-  const auto target = signals_path + (call.command_name == "signal" ? "" : "?existing=true");
-  auto answer = call.link().send("POST", target, json::serialize(body), "application/json");
+  auto answer = call.link().send("POST", signals_path + "?existing=true", json::serialize(body),
+                                 "application/json");
   if (!answer)
     return report(call, answer.error(), list_command(name));
   print(call, *answer,
@@ -103,70 +99,29 @@ exit_code send_signal(const invocation& call) {
   return exit_code::ok;
 }
 
-bool is_signal_verb(const std::string& name) {
-  return find_command(find_command(all_commands(), "signal")->subcommands, name)
-         || std::ranges::count(related_commands("signal"), name, &command::name) > 0;
-}
-
-exit_code handle_signal(const invocation& call) {
-  if (call.given.words.empty())
-    return call.given.has("list") && !sets_params(call.given) && !call.given.has("undeclare")
-             ? run_as("lineage", call)
-             : report_usage(
-               call, "missing argument; expected a subcommand such as 'send NAME', or --list");
-  const auto& name = call.given.words.front();
-  if (call.given.has("undeclare"))
-    return undeclare_signal(call, name);
-  if (call.given.has("list"))
-    return list_signals(call, name);
-  if (is_signal_verb(name)) {
-    call.err()
-      << "tutti signal: warning: this sends a signal; to list all signals: tutti signal --list\n";
-    if (!is_run_by_script(call.around)
-        && !confirm(call.around, "Send a signal named '" + name + "'?"))
-      return report_usage(call, "nothing was sent");
-  }
-  return send_signal(call);
-}
-
 } // namespace
 
 command signal_command() {
-  constexpr flag param{"param", 'p', "NAME=VALUE", "set a param of the signal; can be repeated"};
-  constexpr flag id{"id", 0, "TEXT", "deduplication id; defaults to the params"};
-  constexpr flag number{"number", 'n', "N", "list at most N, 1 to 200; 20 events by default"};
-  const command events{.name = "events",
-                       .summary = "list the events of a signal, newest first",
-                       .arguments = {"NAME", 1, 1},
-                       .flags = {number},
-                       .run = [](const invocation& call) {
-                         return run_as("signal", call, "list");
-                       }};
-  // Not advertised, because `tutti signal list` without a name sends a signal.
-  auto list = events;
-  list.name = "list";
-  list.is_hidden = true;
   return {
     .name = "signal",
     .summary = "send and list signals; show partitions, lineage and sources",
-    .arguments = {"[NAME]", 0, 1},
-    .flags = {{"list", 'l', "", "list all signals, or the events of NAME"},
-              number,
-              list_after_flag,
-              param,
-              literal_flag,
-              id,
-              {"undeclare", 0, "", "like 'tutti signal undeclare NAME'"}},
-    .help = "  A single argument is always a NAME to send, like 'tutti signal send NAME'.\n",
-    .examples = "  tutti signal --list\n"
+    .examples = "  tutti signal list\n"
                 "  tutti signal send db/events -p day=20260101 -p table=clicks\n"
                 "  tutti signal events db/events -n 5\n",
-    .run = handle_signal,
     .subcommands
-    = {{.name = "send",
+    = {{.name = "list",
+        .summary = "list all signals",
+        .flags = {{"match", 0, "TEXT", "only signals that contain TEXT"},
+                  list_size_flag,
+                  list_after_flag,
+                  {"list", 'l', "", "'tutti signal --list' is the same as this command"}},
+        .run = lineage_subcommand().run},
+       {.name = "send",
         .summary = "send a signal",
         .arguments = {"NAME", 1, 1},
-        .flags = {param, literal_flag, id},
+        .flags = {{"param", 'p', "NAME=VALUE", "set a param of the signal; can be repeated"},
+                  literal_flag,
+                  {"id", 0, "TEXT", "deduplication id; defaults to the params"}},
         .help
         = "  Starts the workflows whose triggers match the signal, and continues the steps that\n"
           "  wait for it. A VALUE of digits is an integer; everything else, including values in\n"
@@ -174,14 +129,20 @@ command signal_command() {
           "a\n"
           "  duplicate and has no effect, unless it has a different --id.\n",
         .run = send_signal},
-       events,
-       list,
+       {.name = "events",
+        .summary = "list the events of a signal, newest first",
+        .arguments = {"NAME", 1, 1},
+        .flags = {{"number", 'n', "N", "list at most N, 1 to 200; 20 by default"}, list_after_flag},
+        .run = list_signal_events},
        usages_subcommand("list the workflows that send or wait for a signal",
                          {{"event", 0, "N", "the steps that this signal event has unblocked"}}),
        {.name = "undeclare",
         .summary = "remove the declared partitions and freshness of a signal",
         .arguments = {"NAME", 1, 1},
-        .run = [](const invocation& call) { return run_as("signal", call, "undeclare"); }}},
+        .run = undeclare_signal},
+       partitions_subcommand(),
+       lineage_subcommand()},
+    .default_subcommand = "list",
   };
 }
 

@@ -4,7 +4,6 @@
 #include "tools/ctl/actions/web_pages.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
-#include "tools/ctl/spellings.hpp"
 
 // `tutti status`: lists what needs attention, each item with the command that deals with it. The
 // server decides what belongs in the list. A named workflow is first checked to exist, so that a
@@ -19,8 +18,7 @@ list_row attention_row(const json_value& x) {
     why += " (and " + counted(number_of(x, "count") - 1, "more failed run") + ")";
   if (text_of(x, "kind") == "dropped_signal" && number_of(x, "count") > 1)
     why += " (" + counted(number_of(x, "count"), "event") + " in total)";
-  if (const auto next = in_current_spelling(text_of(x, "command"));
-      why.find(next) == std::string::npos)
+  if (const auto next = text_of(x, "command"); why.find(next) == std::string::npos)
     why += "; next: " + next;
   const auto name = text_of(x, "kind") == "cluster_paused"
                       ? std::string{"cluster"}
@@ -63,7 +61,7 @@ exit_code handle_status(const invocation& call) {
                    {.head = {"KIND", "SUBJECT", "SINCE", "DETAILS"},
                     .row = attention_row,
                     .when_empty = "Nothing needs attention.",
-                    .heading = call.command_name == "status" ? status_heading : nullptr});
+                    .heading = status_heading});
 }
 
 } // namespace

@@ -1,18 +1,31 @@
 #include "tools/ctl/actions/step_action.hpp"
-#include "tools/ctl/command.hpp"
+#include "tools/ctl/api/locate.hpp"
+#include "tools/ctl/subcommands/subcommands.hpp"
 
 namespace tutti::ctl {
 
 namespace {
 
 exit_code handle_step_resume(const invocation& call) {
-  const auto step = read_step(call);
-  return step ? run_as("resume", call) : report_usage(call, step.error().message);
+  const auto named = read_step(call);
+  if (!named)
+    return report_usage(call, named.error().message);
+  auto known = with_instance(call.link(), *named);
+  if (!known)
+    return report(call, known.error(), "tutti workflow list");
+  auto step = call.link().get(step_path(*known) + "?enriched=false");
+  if (!step)
+    return report(call, step.error(), next_after_step_action(step.error(), *known));
+  const auto target
+    = std::string{breakpoints_path} + "/" + client::percent_encode(known->workflow_id)
+      + "/instances/" + std::to_string(known->instance_id) + "/runs/"
+      + text_of(*step, "workflow_run_id") + "/steps/" + client::percent_encode(known->step_id)
+      + "/attempts/" + text_of(*step, "step_attempt_id") + "/actions/resume";
+  return print_step_action(call, *known, call.link().send("PUT", target, "{}", "application/json"));
 }
 
 } // namespace
 
-/// Its other subcommands come from spellings.cpp.
 command step_command() {
   return {
     .name = "step",
@@ -24,7 +37,16 @@ command step_command() {
     .subcommands = {{.name = "resume",
                      .summary = "continue a step that waits at a breakpoint",
                      .arguments = {"ID RUN STEP", 1, 3},
-                     .run = handle_step_resume}},
+                     .run = handle_step_resume},
+                    approvals_subcommand(),
+                    approve_subcommand(),
+                    reject_subcommand(),
+                    skip_subcommand(),
+                    retry_subcommand(),
+                    break_subcommand(),
+                    values_subcommand(),
+                    events_subcommand(),
+                    step_token_subcommand()},
   };
 }
 

@@ -8,7 +8,7 @@ namespace tutti::ctl {
 namespace {
 
 exit_code handle_stop(const invocation& call) {
-  return end_instance(call, call.given.has("kill") ? "kill" : "stop", false);
+  return end_instance(call, call.given.has("kill") ? "kill" : "stop");
 }
 
 } // namespace

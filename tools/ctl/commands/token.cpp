@@ -151,7 +151,6 @@ command token_command() {
                 "  tutti token revoke 3fa85f6457174562\n",
     .subcommands = token_subcommands(),
     .default_subcommand = "list",
-    .tolerates_sibling_flags = true,
   };
 }
 

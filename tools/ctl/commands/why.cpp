@@ -32,11 +32,9 @@ std::string never_run_text(const invocation& call, const std::string& workflow_i
          + "\n";
 }
 
-/// A server up to 0.4.0 has no tree, and cannot tell.
 bool lacks_step(const server_link& link, const run_name& run, const std::string& step_id) {
-  const auto tree = run.path() + "/tree?first=0";
-  const auto node = link.get(tree + "&path=" + client::percent_encode(step_id));
-  return !node && node.error().code == ec::not_found && link.get(tree).has_value();
+  const auto node = link.get(run.path() + "/tree?first=0&path=" + client::percent_encode(step_id));
+  return !node && node.error().code == ec::not_found;
 }
 
 exit_code handle_why(const invocation& call) {

@@ -1,18 +1,40 @@
+#include "config/options/values.hpp"
 #include "tools/ctl/actions/bulk.hpp"
 #include "tools/ctl/actions/delayed_starts.hpp"
 #include "tools/ctl/actions/lists.hpp"
+#include "tools/ctl/actions/show.hpp"
 #include "tools/ctl/actions/usages.hpp"
 #include "tools/ctl/actions/version_files.hpp"
 #include "tools/ctl/actions/web_pages.hpp"
 #include "tools/ctl/actions/workflow_versions.hpp"
-#include "tools/ctl/command.hpp"
+#include "tools/ctl/subcommands/subcommands.hpp"
 
-// Declares the subcommands of `tutti workflow`. `list` and `show` run the released commands `ps`
-// and `get`, and those for versions are in actions/workflow_versions.cpp. spellings.cpp adds
-// further ones, such as `pause`.
+// `tutti workflow`. Its subcommands for versions are in actions/workflow_versions.cpp.
 namespace tutti::ctl {
 
 namespace {
+
+exit_code handle_workflow_list(const invocation& call) {
+  const auto number = call.given.has("number") ? call.given.text("number") : "20";
+  const auto count = config::read_integer(number, {1, 200});
+  if (!count)
+    return report_usage(call, "-n " + number + ": " + count.error().message);
+  const auto page = [&](const json_value& list) {
+    if (elements_of(list, "elements").empty() && !with_filters(call, {}).empty())
+      return "Nothing matches.\n" + more_text(list);
+    return workflows_page(list, call.how)
+           + (call.how.terminal || call.is_dev_server ? environment_triggers_note(call) : "");
+  };
+  const auto target = with_filters(call, "/api/v3/workflows");
+  return show(call, get_list(call.link(), target, *count, call.given.text("after")), page, "");
+}
+
+exit_code handle_workflow_show(const invocation& call) {
+  auto with_version = call;
+  if (!call.given.has("version"))
+    with_version.given.flags["version"] = {"default"};
+  return run_as("get", with_version);
+}
 
 command workflow_files_verb() {
   return {.name = "files",
@@ -41,14 +63,14 @@ std::vector<command> workflow_verbs() {
        {{"status", 0, "LIST", "off, paused, disabled, or that of the last run: failed, ..."},
         {"number", 'n', "N", "show at most N, 1 to 200; 20 by default"},
         list_after_flag}),
-     .run = [](const invocation& call) { return run_as("ps", call, "all"); }},
+     .run = handle_workflow_list},
     {.name = "show",
      .summary = "show the parameters, step graph and triggers of a workflow",
      .arguments = {"ID", 1, 1},
      .flags = {{"version", 0, "V", "show this version: a number, active, latest or default"},
                {"source", 0, "", "print the file that was pushed"},
                web_flag},
-     .run = [](const invocation& call) { return run_as("get", call, "definition"); }},
+     .run = handle_workflow_show},
     {.name = "versions",
      .summary = "list the versions of a workflow",
      .arguments = {"ID", 1, 1},
@@ -92,6 +114,12 @@ std::vector<command> workflow_verbs() {
      .flags = {{"cancel", 0, "START", "cancel this start: its ID in the list, or its --id"}},
      .run = list_or_cancel_delayed_starts},
     usages_subcommand("list the workflows that call a workflow"),
+    pause_subcommand(),
+    resume_subcommand(),
+    acknowledge_subcommand(),
+    upcoming_subcommand(),
+    convert_subcommand(),
+    schema_subcommand(),
   };
 }
 

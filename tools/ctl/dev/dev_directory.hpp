@@ -43,6 +43,9 @@ struct dev_directory {
   worker::unique_fd connect() const;
 };
 
+/// Whether a `tutti dev` of this user is running at `url`, for any directory.
+bool is_dev_server_url(const config::environment& variables, const std::string& url);
+
 /// Where this program keeps files between its runs. Empty if the user has no home.
 std::filesystem::path user_state_directory(const config::environment& variables);
 

@@ -14,7 +14,7 @@
 // the interpreter to an absolute path so that other terminals use the same one, and activates its
 // virtual environment for this process and the server. If the interpreter lacks the SDK, the copy
 // in this program is unpacked into the user's state directory, so nothing is installed into the
-// user's environment.
+// user's environment. Every other command that needs the SDK gets that copy too.
 namespace tutti::ctl {
 
 namespace {
@@ -88,7 +88,25 @@ status provide_sdk(const surroundings& around, dev_python& python) {
   return unpack_sdk(python.sdk);
 }
 
+/// Prints the interpreter's path, a space, and 1 or 0 for whether it has the SDK.
+auto probe_interpreter(const std::string& interpreter) {
+  return output_of_child(
+    {interpreter, "-c",
+     "import sys; sys.path = list(filter(None, sys.path)); import importlib.util as u; "
+     "print(sys.executable, int(bool(u.find_spec('tutti'))), end='')"});
+}
+
 } // namespace
+
+result<dev_python> python_with_sdk(const invocation& call, std::string interpreter) {
+  dev_python python{std::move(interpreter)};
+  // These have called `use_dev_python`.
+  if (call.has_own_node || call.around.variables(dev_push_variable))
+    return python;
+  if (const auto found = probe_interpreter(python.interpreter); found && found->ends_with('0'))
+    TUTTI_TRY(provide_sdk(call.around, python));
+  return python;
+}
 
 result<dev_python> prepare_dev_python(const invocation& call, const std::filesystem::path& root,
                                       const std::filesystem::path& directory) {
@@ -96,10 +114,7 @@ result<dev_python> prepare_dev_python(const invocation& call, const std::filesys
     sync_uv_project(call, root);
   dev_python python{python_interpreter(call.around, directory / "file")};
   // YAML workflows need no interpreter.
-  const auto found = output_of_child(
-    {python.interpreter, "-c",
-     "import sys; sys.path = list(filter(None, sys.path)); import importlib.util as u; "
-     "print(sys.executable, int(bool(u.find_spec('tutti'))), end='')"});
+  const auto found = probe_interpreter(python.interpreter);
   // Steps and other terminals may have another `python3`. A path stays, since it may be a wrapper.
   if (found && found->starts_with('/') && !python.interpreter.starts_with('/'))
     python.interpreter = found->substr(0, found->rfind(' '));
@@ -127,8 +142,12 @@ void use_dev_python(surroundings& around, const dev_python& python) {
 }
 
 void export_variable(const char* name, const std::string& value) {
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): the only other thread waits for signals
-  ::setenv(name, value.c_str(), 1);
+  // NOLINTBEGIN(concurrency-mt-unsafe): the only other thread waits for signals
+  if (value.empty())
+    ::unsetenv(name);
+  else
+    ::setenv(name, value.c_str(), 1);
+  // NOLINTEND(concurrency-mt-unsafe)
 }
 
 } // namespace tutti::ctl

@@ -40,9 +40,7 @@ status await_dev_push(const invocation& call, int connection) {
   return unit{};
 }
 
-/// A command that starts runs must not pass off an earlier version as the saved code. A person gets
-/// the error. A script gets a warning, because it may rely on the last version that was pushed.
-/// No such script predates running in place.
+/// A command that starts runs must not pass off an earlier version as the saved code.
 status check_saved_code(invocation& call, const push_state& push) {
   const auto& name = call.command_name;
   if (push.errors.empty() || call.given.words.empty() || call.environment != push.environment
@@ -59,8 +57,7 @@ status check_saved_code(invocation& call, const push_state& push) {
   if (file.empty())
     return unit{};
   const auto cause = "'tutti dev' could not push " + (file == "." ? "the directory" : file);
-  const auto needs_saved_code = call.how.terminal || !in_place_directory(call).empty();
-  if (needs_saved_code && !call.given.has("version") && !name.starts_with("backfill")) {
+  if (!call.given.has("version") && !name.starts_with("backfill")) {
     call.err() << printable(push.errors.at(file).as_string());
     return error{ec::unprocessable, "nothing was started, because " + cause
                                       + ". Fix the error, or add --version latest to run the last "
@@ -69,6 +66,13 @@ status check_saved_code(invocation& call, const push_state& push) {
   call.push_warning = "this is an earlier version of " + id + ", not the saved code: " + cause;
   call.err() << "tutti: warning: " << one_line(call.push_warning) << "\n";
   return unit{};
+}
+
+/// Whether a temporary server can do all that the command asks for, and the user has selected none.
+bool can_use_temporary_server(const invocation& call) {
+  return call.command_name == "run" && names_file(call.given.words.front()) && !call.server_named
+         && call.environment.empty() && !call.given.has("detach") && !call.given.has("at")
+         && !call.given.has("only") && !call.given.has("version");
 }
 
 status join_dev_server(invocation& call, const dev_directory& directory, int connection) {
@@ -102,9 +106,17 @@ status join_nearest_dev_server(invocation& call) {
         || (call.server_named
             && call.server != text_of(read_dev_file(directory.server_file()), "url")))
       continue;
-    if (const auto connection = directory.connect())
-      return join_dev_server(call, directory, connection.get());
+    const auto connection = directory.connect();
+    if (!connection)
+      continue;
+    // A rehearsal with a copy does not have to stop the server that runs in place.
+    call.has_own_node = call.given.has("no-in-place") && can_use_temporary_server(call)
+                        && !text_of(read_dev_file(directory.server_file()), "in_place").empty();
+    return call.has_own_node ? unit{} : join_dev_server(call, directory, connection.get());
   }
+  // The default address may be that of another directory, in which the steps would then run.
+  call.has_own_node = can_use_temporary_server(call)
+                      && is_dev_server_url(call.around.variables, call.server);
   return unit{};
 }
 

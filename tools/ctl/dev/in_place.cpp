@@ -1,6 +1,8 @@
 #include "tools/ctl/dev/in_place.hpp"
 
 #include "actors/executors/files/file_system.hpp"
+#include "config/load/loader.hpp"
+#include "runtime/base/shell_word.hpp"
 #include "tools/ctl/dev/dev_python.hpp"
 #include "tools/ctl/project/enclosing_project.hpp"
 
@@ -41,9 +43,12 @@ result<std::optional<bool>> in_place_in_toml(const std::filesystem::path& path) 
   return std::optional<bool>{};
 }
 
-/// The directory of the nearest settings that select `in_place`; empty if they do not.
-result<std::filesystem::path> root_with_in_place(const std::filesystem::path& file) {
-  std::filesystem::path root;
+struct in_place_setting {
+  bool is_enabled = true;
+  std::filesystem::path root{}; ///< the directory of the setting, or of the project; may be empty
+};
+
+result<in_place_setting> nearest_in_place_setting(const std::filesystem::path& file) {
   std::optional<bool> setting;
   if (file.extension() == ".py")
     setting = TUTTI_TRY(in_place_in_toml(file));
@@ -57,9 +62,20 @@ result<std::filesystem::path> root_with_in_place(const std::filesystem::path& fi
       break;
   }
   if (setting)
-    return *setting ? above : root;
+    return in_place_setting{*setting, above};
   const auto project = project_around(file);
-  return project && *project && (*project)->settings.in_place ? (*project)->directory : root;
+  return project && *project
+           ? in_place_setting{(*project)->settings.in_place, (*project)->directory}
+           : in_place_setting{};
+}
+
+/// Fails if the server's other options, which the user sets as variables, rule out `in-place`.
+status check_server_runs_in_place(const invocation& call) {
+  const char* const words[] = {"tuttid", "--data=/", "--in-place=/"};
+  // The start of the server reports options that are invalid in any case.
+  if (config::load_node_options(2, words, call.around.variables))
+    TUTTI_TRY(config::load_node_options(3, words, call.around.variables));
+  return unit{};
 }
 
 } // namespace
@@ -69,10 +85,16 @@ status choose_in_place(const invocation& call, const std::filesystem::path& file
   if (call.given.has("in-place") && call.given.has("no-in-place"))
     return bad_request("--in-place and --no-in-place exclude each other");
   std::error_code unknown;
-  const auto root
-    = TUTTI_TRY(root_with_in_place(std::filesystem::absolute(file, unknown).lexically_normal()));
-  const auto is_chosen = call.given.has("in-place")
-                         || (!root.empty() && !call.given.has("no-in-place"));
+  const auto [is_enabled, root] = TUTTI_TRY(
+    nearest_in_place_setting(std::filesystem::absolute(file, unknown).lexically_normal()));
+  auto is_chosen = call.given.has("in-place") || (is_enabled && !call.given.has("no-in-place"));
+  if (const auto ok = is_chosen ? check_server_runs_in_place(call) : unit{}; !ok) {
+    if (call.given.has("in-place"))
+      return ok;
+    call.err() << "tutti: steps run in a copy of this directory, because the server has "
+                  "authentication or other nodes\n";
+    is_chosen = false;
+  }
   // `tutti dev` serves its own directory, whichever project is around it.
   const auto uses_root = call.command_name == "run" && !root.empty()
                          && !directory.lexically_relative(root).native().starts_with("..");
@@ -85,14 +107,20 @@ std::string in_place_directory(const invocation& call) {
   return call.around.variables(in_place_variable).value_or("");
 }
 
+std::string local_server_command(const invocation& call, const std::string& data_directory) {
+  const auto directory = in_place_directory(call);
+  return "tuttid --data " + shell_word(data_directory)
+         + (directory.empty() ? "" : " --in-place " + shell_word(directory));
+}
+
 status check_in_place_flags(const invocation& call) {
   const auto is_in_place = call.is_dev_server && !in_place_directory(call).empty();
   if (!call.given.has(is_in_place ? "no-in-place" : "in-place"))
     return unit{};
   if (call.is_dev_server)
-    return bad_request(std::string{"'tutti dev' runs in this directory "}
+    return bad_request(std::string{"'tutti dev' runs the steps of this directory "}
                        + (is_in_place ? "in place; stop it, or start it with --no-in-place"
-                                      : "without --in-place; stop it, or start it with that flag"));
+                                      : "in a copy; stop it, or start it with --in-place"));
   return bad_request("--in-place is only for a server that tutti starts on this machine, but "
                      + call.server
                      + " is selected; remove the flag, or the selection of the server");

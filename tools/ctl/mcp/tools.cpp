@@ -156,13 +156,9 @@ result<json_value> read_logs(const session& agent, const json_value& arguments) 
 
 /// The route of the step with the log. For a failed loop or subworkflow, that is its failed leaf.
 result<std::string> logging_step_route(const session& agent, const json_value& arguments) {
-  const auto summary = get_step(agent, arguments);
-  if (!summary) { // An older server has no summaries.
-    const auto place = TUTTI_TRY(step_place_of(agent, arguments));
-    return place.path();
-  }
-  const auto& leaf = member(*summary, "failure");
-  const auto& step = member(*summary, "has_log") != true && leaf.is_object() ? leaf : *summary;
+  const auto summary = TUTTI_TRY(get_step(agent, arguments));
+  const auto& leaf = member(summary, "failure");
+  const auto& step = member(summary, "has_log") != true && leaf.is_object() ? leaf : summary;
   if (text_of(step, "step_id").empty())
     return bad_request("an iteration has no log; name one of its steps, or use read_logs");
   return run_of_node(step).path() + "/steps/" + client::percent_encode(text_of(step, "step_id"));
@@ -220,9 +216,8 @@ plan_options plan_arguments(const json_value& arguments) {
   return options;
 }
 
-result<std::string> action_route(const session& agent, const json_value& arguments,
-                                 const std::string& action) {
-  return with_plan_options(agent.link, instance_route(arguments) + "/actions/" + action,
+std::string action_route(const json_value& arguments, const std::string& action) {
+  return with_plan_options(instance_route(arguments) + "/actions/" + action,
                            plan_arguments(arguments));
 }
 
@@ -231,9 +226,8 @@ result<json_value> restart_instance(const session& agent, const json_value& argu
                            {"request_id", new_uuid()}};
   if (!member(arguments, "version").is_null())
     body["version"] = argument_text(member(arguments, "version"));
-  const auto route = action_route(agent, arguments, "restart");
-  return route ? agent.link.send_again("POST", *route, compact(body), "application/json")
-               : route.error();
+  return agent.link.send_again("POST", action_route(arguments, "restart"), compact(body),
+                               "application/json");
 }
 
 result<json_value> test_named_connection(const session& agent, const json_value& arguments) {
@@ -245,8 +239,7 @@ result<json_value> preview_copy_source(const session& agent, const json_value& a
 }
 
 result<json_value> stop_instance(const session& agent, const json_value& arguments) {
-  const auto route = action_route(agent, arguments, "stop");
-  return route ? agent.link.send("PUT", *route) : route.error();
+  return agent.link.send("PUT", action_route(arguments, "stop"));
 }
 
 /// A large result loses the end of its lists, so the items that need attention come first.
@@ -283,9 +276,8 @@ result<json_value> act_on_selected_runs(const session& agent, const json_value& 
     body["filter"] = filter;
   if (!member(arguments, "version").is_null())
     body["version"] = argument_text(member(arguments, "version"));
-  const auto query = with_plan_options(agent.link, {}, plan_arguments(arguments));
-  return query ? with_problems_first(post_bulk_action(agent.link, std::move(body), *query))
-               : query.error();
+  const auto query = with_plan_options({}, plan_arguments(arguments));
+  return with_problems_first(post_bulk_action(agent.link, std::move(body), query));
 }
 
 result<json_value> restart_selected_runs(const session& agent, const json_value& arguments) {

@@ -29,7 +29,7 @@ std::string shown_workflow_id(const json_value& object, std::string_view field =
 /// The field `message`, on one line.
 std::string message_of(const json_value& object);
 
-/// The plain words of a timeline event, on one line. Older servers send only Maestro's.
+/// The plain words of a timeline event, on one line.
 std::string event_words(const json_value& event);
 
 std::int64_t number_of(const json_value& object, std::string_view name);

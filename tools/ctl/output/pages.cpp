@@ -285,9 +285,7 @@ std::string active_version_cell(const json_value& workflow) {
     causes += (causes.empty() ? "off:" : ",") + one_line(cause);
   if (!causes.empty())
     return version == 0 ? causes : std::to_string(version) + "," + causes;
-  // A server up to 0.5.0 has no field `off`.
-  return (version == 0 ? "disabled" : std::to_string(version))
-         + (member(workflow, "paused") == true ? ",paused" : "");
+  return version == 0 ? "disabled" : std::to_string(version);
 }
 
 /// Says why the workflow of a response does not start by itself; empty if it does.
@@ -298,14 +296,6 @@ std::string off_line(const json_value& response) {
   const auto command = one_line(text_of(off, "command"));
   return one_line(shown_workflow_id(response)) + " is off: " + message_of(off)
          + (command.empty() ? "" : "; next: " + command) + "\n";
-}
-
-/// What an active run is doing, and in which step.
-std::string activity_text(const json_value& run) {
-  const auto step = one_line(text_of(run, "step_id"));
-  const auto message = message_of(run);
-  // The unfiltered list has the step in the message of a run that waits.
-  return step.empty() || message.starts_with(step + ": ") ? message : step + ": " + message;
 }
 
 } // namespace
@@ -336,17 +326,6 @@ std::string param_text(const json_value& param) {
   if (auto code = text_of(param, "expression"); !code.empty())
     return "`" + one_line(code) + "`";
   return "-";
-}
-
-std::string active_runs_page(const json_value& answer, std::int64_t now_ms, const look& how) {
-  table runs{{"STATUS", "RUN", "CREATED", "TIME", "MESSAGE"}, {}, 0};
-  for (const auto& x : elements_of(answer, "elements"))
-    runs.rows.push_back({text_of(x, "status"), run_label(x), time_text(number_of(x, "create_time")),
-                         span_text(number_of(x, "start_time"), number_of(x, "end_time"), now_ms),
-                         activity_text(x)});
-  if (runs.rows.empty())
-    return "No run is active. All workflows: tutti workflow list\n";
-  return render(runs, how) + more_text(answer);
 }
 
 std::string workflows_page(const json_value& answer, const look& how) {

@@ -9,14 +9,11 @@
 /// Answers of the server as text for people. Pure: what is now is an argument.
 namespace tutti::ctl {
 
-/// Answer of `GET /api/v3/instances`.
-std::string active_runs_page(const json_value& answer, std::int64_t now_ms, const look& how);
-
 /// Answer of `GET /api/v3/workflows`.
 std::string workflows_page(const json_value& answer, const look& how);
 
 /// A `WorkflowInstance` with its aggregate, and its summary in the field `summary`. `progress` has
-/// the labels and the timings of its steps. An older server has neither.
+/// the labels and the timings of its steps.
 std::string instance_page(const json_value& instance, std::int64_t now_ms, const look& how,
                           const json_value& progress = {});
 

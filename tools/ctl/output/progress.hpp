@@ -31,7 +31,7 @@ struct step_progress {
   std::int64_t end_ms = 0;
   std::string message;
   std::optional<loop_progress> loop;
-  /// The reason code of its failure or wait, and the fields of that; null from an older server.
+  /// The reason code of its failure or wait, and the fields of that.
   json_value reason{};
   json_value fields{};
   /// The counts of a dynamic step's calls, or null.

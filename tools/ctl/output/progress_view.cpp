@@ -200,7 +200,7 @@ std::vector<const step_progress*> failed_steps(const run_progress& run) {
   return failed;
 }
 
-/// The server words the failures. The steps of a stopped run, and an older server, have none.
+/// The server words the failures. The steps of a stopped run have none.
 text_lines failure_texts(const run_progress& run, const look& how) {
   text_lines texts;
   for (const auto& failure : elements_of(run.summary, "failures")) {

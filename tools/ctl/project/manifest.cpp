@@ -28,21 +28,12 @@ std::size_t take_position(std::string_view& location) {
   return number;
 }
 
-/// Empty for an older server, which would reject the field.
-std::set<std::string> environment_specific_paths(const invocation& call,
-                                                 const local_project& project) {
+std::set<std::string> environment_specific_paths(const local_project& project) {
   std::set<std::string> paths;
   for (const auto& file : project.files)
     if (file.is_environment_specific)
       paths.insert(std::filesystem::path{file.name}.lexically_relative(project.directory));
-  if (paths.empty() || (call.command_name == "validate" && !call.given.has("remote")))
-    return paths;
-  const auto server = call.link().get("/api/v3/capabilities");
-  if (!server || std::ranges::count(strings_of(*server, "capabilities"), "environment_classes") > 0)
-    return paths;
-  call.err() << one_line(*paths.begin())
-             << ": warning: its workflows depend on TUTTI_ENV, so do not promote this deployment\n";
-  return {};
+  return paths;
 }
 
 } // namespace
@@ -66,10 +57,10 @@ std::string manifest_of(const invocation& call, const local_project& project) {
         !source.empty())
       sources[path] = source;
   }
-  boost::json::object manifest{{"project_file", dsl::without_in_place(project.project_file.text)},
+  boost::json::object manifest{{"project_file", project.project_file.text},
                                {"documents", std::move(documents)},
                                {"sources", std::move(sources)}};
-  if (const auto paths = environment_specific_paths(call, project); !paths.empty())
+  if (const auto paths = environment_specific_paths(project); !paths.empty())
     manifest["environment_specific"] = boost::json::array(paths.begin(), paths.end());
   auto& ignored = manifest["ignored"].emplace_array();
   for (const auto& path : project.ignored)

@@ -11,6 +11,7 @@
 #include "tools/ctl/api/blobs.hpp"
 #include "tools/ctl/project/deployment_requests.hpp"
 #include "tools/ctl/project/manifest.hpp"
+#include "tools/ctl/untracked_files.hpp"
 
 #include <algorithm>
 #include <set>
@@ -89,6 +90,7 @@ result<json_value> send_project(const invocation& call, const deployment_target&
                                 const local_project& project, const std::string& options) {
   constexpr std::size_t inline_max_bytes = std::size_t{1} << 20U;
   const auto link = call.link();
+  TUTTI_TRY(check_undecided_files(link, project.files));
   auto body = manifest_of(call, project);
   if (body.size() > inline_max_bytes) {
     const auto sha256 = blobs::sha256_hex(body);
@@ -107,10 +109,6 @@ result<json_value> send_project(const invocation& call, const deployment_target&
 }
 
 exit_code push_project(const invocation& call, const std::string& directory) {
-  // The push of a Python file lists what stays behind by itself.
-  const auto is_yaml_without_bundle = [](const definition_file& file) {
-    return !file.kind() && !file.traced && file.bundles.empty();
-  };
   if (call.given.has("plan") || call.given.has("expected-version"))
     return report_usage(
       call,
@@ -130,11 +128,6 @@ exit_code push_project(const invocation& call, const std::string& directory) {
                << " deploys to an environment of that name; to deploy to production, omit --env\n";
   if (project->files.empty() && !call.given.has("prune"))
     return report_usage(call, "the project in '" + directory + "' has no definitions");
-  if (const auto settings = dsl::read_project_file(project->project_file.text);
-      settings && settings->in_place && !call.is_dev_server
-      && std::ranges::any_of(project->files, is_yaml_without_bundle))
-    call.err() << "in_place does not apply to this server. A YAML step starts in an empty "
-                  "directory; add `bundle` for its files, and `secrets` for its variables\n";
   auto response = send_project(call, *target, *project, deployment_options(call.given));
   if (!response && response.error().reason == error_reason::invalid_deployment)
     return report_project_errors(call, errors_by_file(*project, response.error()));
@@ -170,8 +163,7 @@ result<file_errors> check_project(const invocation& call, const local_project& p
       continue;
     const auto finding = text_of(found, "path") + ": error: " + text_of(found, "message");
     for (auto& [file, diagnostics] : errors_by_file(project, bad_request(finding))) {
-      if (!is_strict)
-        diagnostics.front().scope = dsl::warning_scope::none;
+      diagnostics.front().is_note = !is_strict;
       warnings[file].push_back(std::move(diagnostics.front()));
     }
   }

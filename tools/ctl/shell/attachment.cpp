@@ -82,8 +82,7 @@ std::vector<std::string> attachment::first_words() const {
   for (const auto& [usage, summary] : session_commands)
     out.emplace_back(usage.substr(0, usage.find(' ')));
   for (const auto& x : all_commands())
-    if (x.name != "shell")
-      out.emplace_back(x.name);
+    out.emplace_back(x.name);
   return out;
 }
 
@@ -100,7 +99,7 @@ std::string attachment::help() const {
     page += help_line(usage, summary);
   return page
          + "\nAn ACTOR is named like workflow:etl, run:etl/7/1 or step:etl/7/1/load; a PATTERN\n"
-           "can contain * and ?. The commands of tutti also work here: ps, why etl, cluster "
+           "can contain * and ?. The commands of tutti also work here: runs, why etl, cluster "
            "status.\n";
 }
 

@@ -260,7 +260,7 @@ exit_code shell_session::run_in_child(const std::string& name, const texts& word
 }
 
 exit_code shell_session::misused(const std::string& why) const {
-  call_.err() << "tutti shell: " << printable(why) << "\nNext: help\n";
+  call_.err() << "tutti admin shell: " << printable(why) << "\nNext: help\n";
   return exit_code::usage;
 }
 

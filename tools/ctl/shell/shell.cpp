@@ -115,7 +115,7 @@ exit_code run_input(const invocation& call, shell_session& session) {
     if (!add_line(command, line))
       continue;
     if (const auto code = session.run(std::exchange(command, {})); code != exit_code::ok) {
-      call.err() << "tutti shell: stopped at line " << number << "\n";
+      call.err() << "tutti admin shell: stopped at line " << number << "\n";
       return code;
     }
   }
