@@ -58,7 +58,7 @@ def test_commands_show_calls_as_steps_of_the_run(node):
     text("stop", "shown/1/wait#4")
     assert driver.run(call_of("wait"))[0]["status"] == "STOPPED"
     assert driver.finish() == "SUCCEEDED"
-    assert "calls      2 failed, 1 succeeded" in text("watch", "shown", 1)
+    assert "calls      2 failed, 1 succeeded" in text("run", "watch", "shown", 1)
     driver.rejection(call_of("late"), status=409)
 
 
@@ -70,7 +70,7 @@ def test_watch_reports_a_call_that_waits_for_its_retry(node):
     ).require_success()
     with (output := node.folder / "watched").open("w") as file:
         watch = subprocess.Popen(
-            [BIN / "tutti", "watch", "watched", "1"],
+            [BIN / "tutti", "run", "watch", "watched", "1"],
             stdout=file,
             stderr=file,
             env=os.environ | {"TUTTI_SERVER": node.url},
@@ -209,8 +209,8 @@ def test_an_approval_in_a_subworkflow_decides_its_call(node):
     node.push("workflow: {id: gated, owner: ana, jobs: [job: {id: ask, approval: {prompt: Ship}}]}")
     driver = Driver(node).start("asking")
     for number, words, status in (
-        (1, ("approve", "gated", 1, "ask"), "SUCCEEDED"),
-        (2, ("skip", "asking/1/ship2#2"), "FATALLY_FAILED"),
+        (1, ("step", "approve", "gated", 1, "ask"), "SUCCEEDED"),
+        (2, ("step", "skip", "asking/1/ship2#2"), "FATALLY_FAILED"),
     ):
         call = subworkflow_call(f"ship{number}", "gated")
         driver.submit(call).require_success()
@@ -278,8 +278,15 @@ def test_a_value_from_the_role_run_stays_data(secured):
         "POST", "/workflows", definition("regional", driver.step, params={"region": typed("eu")})
     )
     User(secured, "rita", "run workflow:regional").start("regional", region="date")
-    as_data = call_of("data", "Shell", {"script": 'test "$$place" = date', "place": "date"})
-    data, code = driver.attach().run(as_data, shell_call("code", "date"))
+    params = {"script": 'test -n "$$place"', "place": "date", "cost": "date costs $$5"}
+    as_data = call_of("data", "Shell", params)
+    derived = call_of("derived", "Shell", {"script": "$x", "dir": "/bin", "x": "${dir}/date"})
+    data, *code = driver.attach().run(
+        as_data, shell_call("word", "date"), shell_call("path", "/bin/date -u"), derived
+    )
     assert data["status"] == "SUCCEEDED", data
-    assert "only the role run" in code["failure"]["message"]
+    stored = secured.get(f"/workflows/{data['workflow_id']}/instances/1/steps/data")["params"]
+    assert stored["cost"]["evaluated_result"] == "date costs $5"
+    for call in code:
+        assert "only the role run" in call["failure"]["message"], call
     driver.finish()

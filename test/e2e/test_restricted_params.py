@@ -7,9 +7,11 @@ from harness import eventually
 from login_harness import LoginNode
 from role_harness import MANUAL, User, grant, texts
 from secret_harness import serving, set_secret
+from yaml_format import maestro_format
 
 AGAIN = {"restart_policy": "RESTART_FROM_BEGINNING"}
 ONE_DAY = {"from": "2026-01-01", "to": "2026-01-01", "daily": True}
+SETTINGS = {"params", "dag", "access_control", "on_failure", "announce", "signal_triggers"}
 DENIED = "only the role run"
 PANDAS = {"package": {"type": "STRING", "value": "pandas", "validator": "param.startsWith('pan')"}}
 
@@ -39,8 +41,16 @@ def bob(node):
     return User(node, "bob", "run namespace:s.")
 
 
+def with_params(keys):
+    """Moves the keys that are no settings into `params`."""
+    settings = {name: value for name, value in keys.items() if name in SETTINGS}
+    params = {name: value for name, value in keys.items() if name not in SETTINGS}
+    return settings | ({"params": params} if params else {})
+
+
 def shell(script, name="a", **keys):
-    return {"job": {"id": name, "type": "shell", "script": script, "retry": {"errors": 0}} | keys}
+    job = {"id": name, "type": "shell", "script": script, "retry": {"errors": 0}}
+    return {"job": job | with_params(keys)}
 
 
 def call(child, **keys):
@@ -48,7 +58,7 @@ def call(child, **keys):
 
 
 def push(user, name, /, *jobs, **keys):
-    text = "workflow: " + json.dumps({"id": name, **keys, "jobs": list(jobs)})
+    text = "workflow: " + json.dumps({"id": name, **with_params(keys), "jobs": list(jobs)})
     return user.node.tutti("push", user.node.file(text), token=user.token)
 
 
@@ -124,7 +134,7 @@ def test_the_hook_of_a_run_that_cannot_start_gets_no_invalid_value(node, olga, b
         "s.hooked",
         shell("true"),
         params=PANDAS,
-        on_failure=shell('echo "got=$$package"', "hook"),
+        on_failure=shell('echo "got=$package"', "hook"),
     )
     bob.ok(
         "POST",
@@ -225,7 +235,7 @@ def test_a_mail_hook_keeps_its_relay_but_may_mention_a_word(olga, bob):
 
 
 def test_a_word_passes_through_utilities_and_pipes(node, olga, bob):
-    script = 'mkdir -p out/$region\necho "$$(basename /a/b) $region" | tr a-z A-Z > out/$region/r.txt\ncat out/$region/r.txt'
+    script = 'mkdir -p out/$region\necho "$(basename /a/b) $region" | tr a-z A-Z > out/$region/r.txt\ncat out/$region/r.txt'
     push(olga, "s.piped", shell(script), region="eu")
     assert succeeds(bob, "s.piped", region="us")
     assert node.tutti("logs", "s.piped", 1, "a", "-o", "text").stdout == "B US\n"
@@ -235,14 +245,20 @@ def loop(*jobs, **loop_params):
     return {"foreach": {"id": "each", "loop_params": loop_params, "jobs": list(jobs)}}
 
 
+def output(value):
+    return f"""printf '{{"x": "%s"}}' "{value}" > $TUTTI_OUTPUT"""
+
+
 # In each, `true` runs for the owner, and the program that a caller names in `tool` must not.
 ROUTES = {
     "expression": [shell("$x", **{"!x": "tool.toLowerCase()"})],
     "params-map": [shell("$x", **{"!x": "params.get('to' + 'ol')"})],
-    "upstream": [shell("true", "first", x="$tool"), shell("${x@first}")],
-    "output": [shell("""echo '{"x": "$tool"}' > $$TUTTI_OUTPUT""", "first"), shell("${x@first}")],
+    "upstream": [shell("true", "first", x="$tool"), shell("$first__x")],
+    "output": [shell(output("$tool"), "first"), shell("$first__x")],
+    "output-path": [shell(output("/usr/bin/$tool"), "first"), shell("$first__x")],
+    "output-command": [shell(output("nice $tool"), "first"), shell("$first__x")],
     "loop-value": [loop(shell("$x"), **{"!x": "return new String[]{tool.toLowerCase()};"})],
-    "outer-step": [shell("true", "first", x="$tool"), loop(shell("${x@first}"), i=[1])],
+    "outer-step": [shell("true", "first", x="$tool"), loop(shell("$first__x"), i=[1])],
     "from-loop": [
         loop(shell("true", "inner", x="$tool"), i=[1]),
         shell("$x", **{"!x": "params.getFromForeach('each', 'inner', 'x')[0]"}),
@@ -269,7 +285,7 @@ ROUTES = {
 @pytest.fixture(scope="module")
 def building_blocks(node, olga):
     push(olga, "s.echo", shell("true", x="$tool"), tool="true")
-    push(olga, "s.variable", shell('"$$tool"'))
+    push(olga, "s.variable", shell('"$tool"'))
     node.ok(
         "POST",
         "/job-templates",
@@ -296,6 +312,14 @@ def test_the_restriction_follows_a_value(olga, bob, route):
     instance = bob.start(name, tool="pwd")
     assert bob.wait(instance) == "FAILED"
     assert DENIED in json.dumps(bob.get(f"{instance}/runs/1/why"))
+
+
+@maestro_format()
+def test_the_restriction_follows_a_value_that_is_pasted_into_scripts(olga, bob):
+    first = shell("""echo '{"x": "/usr/bin/$tool"}' > $$TUTTI_OUTPUT""", "first")
+    push(olga, "s.pasted", first, shell("${x@first}"), params=texts(tool="true"), dag="sequential")
+    assert succeeds(olga, "s.pasted", tool="pwd")
+    assert DENIED in failure(bob, bob.start("s.pasted", tool="pwd"))
 
 
 def test_a_loop_value_is_restricted_only_by_its_own_inputs(olga, bob):

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <span>
+#include <vector>
 
 // The primitives of taint tracking for params, which keep a caller with only the `run` role from
 // choosing a program or a host. An *origin* is a set of flags that says who chose a value:
@@ -71,24 +72,45 @@ bool contains_as_part(std::string_view text, std::string_view part) {
   return false;
 }
 
-/// Whether a reported string equals the input, or is a plain word that contains the input. For the
-/// input `eu`, `eu` and `data/eu.csv` repeat it. `/data/eu.csv` and `region eu` do not, because
-/// they are not plain words: this is the limit that docs/operate/roles.md states. If the input is a
-/// list, a reported string must equal one of its items.
-/// @pre `reported` is not empty
-bool repeats_input(std::span<const std::string> reported, const value& input) {
-  // A long list is stored in pages that cannot be read here, so assume that it repeats the input.
-  if (reported.front().starts_with(paged_list_prefix))
-    return true;
-  if (const auto* text = input.as<std::string>())
-    return !text->empty() && std::ranges::any_of(reported, [&](const auto& x) {
-      return x == *text || (contains_as_part(x, *text) && is_plain_word(x));
-    });
+/// Adds the strings of a value at any depth, with the keys of its maps.
+// NOLINTNEXTLINE(misc-no-recursion): the depth of a value is limited
+void collect_strings(const value& x, std::vector<std::string_view>& out) {
+  for (const auto& text : strings_in(x))
+    out.emplace_back(text);
+  if (const auto* pairs = x.as<string_map>())
+    for (const auto& [key, text] : *pairs) {
+      out.emplace_back(key);
+      out.emplace_back(text);
+    }
+  if (const auto* entries = x.as<value_map>())
+    for (const auto& [key, content] : *entries) {
+      out.emplace_back(key);
+      collect_strings(content, out);
+    }
+  if (const auto* entries = x.as<param_map>())
+    for (const auto& [key, entry] : *entries) {
+      out.emplace_back(key);
+      if (const auto& content = entry.evaluated_result ? entry.evaluated_result : entry.literal)
+        collect_strings(*content, out);
+    }
+}
+
+/// Whether a reported string contains the input, or an item of it if it is a list. For the input
+/// `eu`, `/data/eu.csv` and `region eu` repeat it, and `europe` does not.
+bool repeats_input(std::span<const std::string_view> reported, const value& input) {
+  // Two kinds of value are not compared, and count as repeating the input: a long list, whose pages
+  // cannot be read here, and one whose search for each item would hold up the shard.
+  constexpr std::size_t searched_bytes_max = 50'000'000;
   const auto items = strings_in(input);
-  std::vector<std::string_view> sorted{items.begin(), items.end()};
-  std::ranges::sort(sorted);
-  return std::ranges::any_of(reported, [&](std::string_view x) {
-    return !x.empty() && std::ranges::binary_search(sorted, x);
+  std::size_t bytes = 0;
+  for (const auto text : reported)
+    bytes += text.size() + 1;
+  if (bytes * items.size() > searched_bytes_max)
+    return true;
+  return std::ranges::any_of(reported, [&](std::string_view text) {
+    return text.starts_with(paged_list_prefix) || std::ranges::any_of(items, [&](const auto& item) {
+             return !item.empty() && contains_as_part(text, item);
+           });
   });
 }
 
@@ -109,11 +131,12 @@ param_origin passed_on(param_origin x, const value& content) {
 }
 
 param_origin by_content(const value& reported, const param_map& inputs) {
-  const auto strings = strings_in(reported);
+  std::vector<std::string_view> strings;
+  collect_strings(reported, strings);
   param_origin out = 0;
   // Inputs with only the flag `number` are skipped, so a repeated number or date is not restricted.
   for (const auto& [name, input] : inputs)
-    if ((input.origin & (word | listed)) != 0 && input.evaluated_result && !strings.empty()
+    if ((input.origin & (word | listed)) != 0 && input.evaluated_result
         && repeats_input(strings, *input.evaluated_result))
       out |= input.origin;
   return out;

@@ -41,7 +41,7 @@ param_origin as_listed(param_origin x);
 param_origin passed_on(param_origin x, const value& content);
 
 /// For a value that a job has reported: the origins of the restricted or listed `inputs` that it
-/// repeats, either as a whole or within a plain word.
+/// repeats anywhere in its strings, unless as a part of a longer word.
 param_origin by_content(const value& reported, const param_map& inputs);
 
 /// Whether the string is free of anything that a shell, SQL, URL or option parser takes for syntax.

@@ -2,11 +2,16 @@
 
 #include "runtime/engine/entities/step/loops/seed.hpp"
 #include "runtime/engine/entities/step/priority.hpp"
+#include "runtime/engine/rules/graph/carried_leaves.hpp"
 #include "runtime/engine/rules/params/param_rules.hpp"
 #include "runtime/engine/rules/params/supplied_params.hpp"
+#include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/ids.hpp"
+#include "runtime/params/interpolate.hpp"
 
 #include <fmt/format.h>
+
+#include <algorithm>
 
 // Builds the workflow in which one *call* of a dynamic workflow runs. A call is a step that the
 // *driver*, a running process, has submitted (driver.cpp). It runs as the only iteration of a
@@ -35,7 +40,12 @@ std::string inline_id_of_call(const step_memory& driver, std::int64_t number, sh
 /// so the string moves into a param of the inline workflow, and the step refers to that.
 class call_origin_marker {
 public:
-  call_origin_marker(const step_memory& driver, loop_spec& spec) : driver_(driver), spec_(spec) {}
+  /// A listed value may be used anywhere in its own workflow, so scripts and queries with one stay
+  /// literals, unless the call `passes_values_on` to another workflow.
+  call_origin_marker(const step_memory& driver, loop_spec& spec, bool passes_values_on)
+    : driver_(driver),
+      spec_(spec),
+      passes_values_on_(passes_values_on) {}
 
   // NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
   void mark(model::param& param) {
@@ -49,8 +59,8 @@ public:
     } else if (auto* items = std::get_if<std::vector<std::string>>(literal)) {
       for (auto& item : *items)
         mark_element(item);
-    } else if (const auto* text = std::get_if<std::string>(literal)) {
-      if (auto name = add_input(*text); !name.empty()) {
+    } else if (auto* text = std::get_if<std::string>(literal)) {
+      if (auto name = move_to_input(*text); !name.empty()) {
         param.literal.reset();
         param.expression = std::move(name);
       }
@@ -58,17 +68,37 @@ public:
   }
 
 private:
+  struct no_references final : params::scope {
+    result<model::value> resolve(std::string_view) override { return bad_request("a reference"); }
+
+    result<model::value> call(std::string_view name, const std::vector<std::string>&) override {
+      return resolve(name);
+    }
+  };
+
   void mark_element(std::string& text) {
-    if (const auto name = add_input(text); !name.empty())
+    if (const auto name = move_to_input(text); !name.empty())
       text = "${" + name + "}";
   }
 
-  // Adds the string as a param, and returns the param's name. Empty if the string has no origin.
-  std::string add_input(const std::string& text) {
-    auto input = model::make_param(model::value{text});
-    input.origin = origin_of_reported(*input.literal, *driver_.run, driver_.params.get());
-    if (input.origin == 0)
+  // Returns the name of the param that replaces the string, or an empty name if the string stays.
+  std::string move_to_input(std::string& text) {
+    const auto origin = origin_of_reported(model::value{text}, *driver_.run, driver_.params.get());
+    if (origin == 0
+        || !(model::origin::is_restricted(origin) || passes_values_on_
+             || model::origin::is_plain_word(text)))
       return {};
+    no_references names;
+    if (auto unescaped = params::interpolate(text, names))
+      return add_input(std::move(*unescaped), origin);
+    // Only the step can resolve its references. A further, empty one gives the result the origin.
+    text += "${" + add_input({}, origin) + "}";
+    return {};
+  }
+
+  std::string add_input(std::string text, model::param_origin origin) {
+    auto input = model::make_param(model::value{std::move(text)});
+    input.origin = origin;
     input.evaluated_result = input.literal;
     input.evaluated_time = spec_.create_time;
     auto name = "tutti_call_input_" + std::to_string(spec_.params.size());
@@ -78,6 +108,7 @@ private:
 
   const step_memory& driver_;
   loop_spec& spec_;
+  bool passes_values_on_;
 };
 
 } // namespace
@@ -101,7 +132,8 @@ result<loop_ptr> make_call_workflow(const step_memory& driver, std::int64_t numb
   spec.policy = model::run_policy::start_fresh_new_run;
   spec.restart.reset();
   spec.versions = version_history::one_version;
-  call_origin_marker origins{driver, spec};
+  call_origin_marker origins{driver, spec,
+                             std::ranges::any_of(steps, has_runs_below, &model::step::type)};
   for (auto& step : steps) {
     if (!step.params)
       continue;
