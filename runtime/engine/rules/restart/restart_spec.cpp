@@ -10,6 +10,7 @@
 #include "runtime/engine/rules/params/spec_rules.hpp"
 #include "runtime/engine/rules/params/supplied_params.hpp"
 #include "runtime/engine/rules/params/template_link.hpp"
+#include "runtime/engine/rules/restart/mode_change.hpp"
 #include "runtime/engine/rules/restart/restart_warnings.hpp"
 #include "runtime/engine/rules/restart/version_change.hpp"
 #include "runtime/engine/state/child_run.hpp"
@@ -191,6 +192,7 @@ result<restart_input> prepare_restart(const run_ptr& last, const std::vector<car
     spec.params = previous.params();
   const auto& old = previous.workflow->workflow;
   const auto& definition = request.version ? *request.version->definition : old;
+  TUTTI_TRY(check_mode_change(previous, view, request, *ctx.rows));
   TUTTI_TRY(take_version(spec, request));
   TUTTI_TRY(check_repeated_steps(request, definition));
   const auto current_calls = TUTTI_TRY(relink_for_run(definition, ctx));
