@@ -122,7 +122,7 @@ def test_a_member_of_a_workspace_gets_its_siblings_and_the_lock(node, tmp_path):
     ]
 
 
-def test_a_member_of_a_workspace_with_a_stale_lock_gets_the_python_of_the_node(node, tmp_path):
+def test_a_member_of_a_workspace_with_a_stale_lock_is_rejected(node, tmp_path):
     write(
         tmp_path,
         {
@@ -133,12 +133,8 @@ def test_a_member_of_a_workspace_with_a_stale_lock_gets_the_python_of_the_node(n
     )
     lock(tmp_path)
     write(tmp_path, {"packages/added/pyproject.toml": project("added")})
-    said = cli(node, tmp_path, "run", "packages/app/flow.py")
-    assert "Steps run with the node's Python" in said
-    assert (
-        f"warning: the steps do not get the packages of {tmp_path / 'uv.lock'}. Run `uv lock`"
-        in said
-    )
+    said = cli(node, tmp_path, "run", "packages/app/flow.py", code=4)
+    assert f"cannot use {tmp_path / 'uv.lock'}. Run `uv lock`" in said
 
 
 def test_an_import_that_the_lock_lacks_is_reported_at_the_push_and_in_the_step(node, tmp_path):

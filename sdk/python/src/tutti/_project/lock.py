@@ -39,12 +39,6 @@ class Lock(NamedTuple):
     local_packages: dict[str, str]
 
 
-class UnusableWorkspaceLock(TuttiError):
-    """The lock of the workspace cannot be exported. This is only a warning, because release 0.3.0
-    did not read that lock, and such a push worked.
-    """
-
-
 def script_metadata(path: str) -> str | None:
     """The inline metadata block of a script (PEP 723)."""
     with open(path, encoding="utf-8-sig", errors="replace") as file:
@@ -128,8 +122,8 @@ def _export_member(root: str, workspace: Workspace) -> Lock:
             project_table(root)["name"],
         ).decode()
     except TuttiError as error:
-        raise UnusableWorkspaceLock(
-            f"the steps do not get the packages of {os.path.join(workspace.root, 'uv.lock')}. "
+        raise TuttiError(
+            f"cannot use {os.path.join(workspace.root, 'uv.lock')}. "
             f"Run `uv lock`, and push again. Cause: {' '.join(str(error).split())}"
         ) from None
     files = {}
