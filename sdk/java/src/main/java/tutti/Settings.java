@@ -57,6 +57,10 @@ final class Settings {
 
   /** The environment of a project that all requests apply to, or an empty string for production. */
   String projectEnvironment() {
+    // `TUTTI_ENV=$UNSET` must not select production.
+    if (environment.containsKey("TUTTI_ENV") && variable("TUTTI_ENV").isEmpty()) {
+      throw new TuttiException("TUTTI_ENV is empty; set it to an environment, or unset it to select production");
+    }
     return variable("TUTTI_ENV");
   }
 

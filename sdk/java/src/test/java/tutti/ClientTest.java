@@ -207,6 +207,13 @@ class ClientTest {
   }
 
   @Test
+  void anEmptyEnvironmentDoesNotSelectProduction() {
+    var settings = new Settings(List.of("127.0.0.1:1"), null, null, Map.of("TUTTI_ENV", ""));
+    var error = assertThrows(TuttiException.class, () -> new Transport(settings, "ana", null, Duration.ZERO));
+    assertTrue(error.getMessage().startsWith("TUTTI_ENV is empty"));
+  }
+
+  @Test
   void anOldServerGetsNoDryRun() throws IOException {
     var requests = new CopyOnWriteArrayList<String>();
     HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
