@@ -93,9 +93,9 @@ def test_a_workflow_and_its_subworkflows_are_pushed_together_or_not_at_all():
         assert [plan["unchanged"] for plan in node.plan_push(control_flow.parent)] == [True, True]
 
 
-@pytest.mark.parametrize("is_mixed_cluster", [False, True])
-def test_an_old_server_gets_no_dry_run_and_no_precondition(is_mixed_cluster):
-    with OldServer(is_mixed_cluster) as server, tutti.Client(server.url) as client:
+@pytest.mark.parametrize("lists_capabilities", [False, True])
+def test_an_old_server_gets_no_dry_run_and_no_precondition(lists_capabilities):
+    with OldServer(lists_capabilities) as server, tutti.Client(server.url) as client:
         run = client.get_run("any")
         for call in (
             run.plan_restart,
@@ -112,4 +112,3 @@ def test_an_old_server_gets_no_dry_run_and_no_precondition(is_mixed_cluster):
             with pytest.raises(errors.ServerTooOld):
                 call()
         assert server.changes == []
-        client.request("PUT", "/workflows/actions/pause?all=true&dry_run=true")

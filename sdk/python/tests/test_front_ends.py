@@ -6,11 +6,9 @@ import subprocess
 
 import pytest
 from front_ends import TABLE, check_schedule, check_steps, stored_steps, stored_workflow
-from harness import BIN, PATIENCE
+from harness import BIN
 
 import tutti
-from tutti._http.protocol import Api, Response
-from tutti.client._deployments import push_json
 from tutti.errors import BadRequest, DefinitionError
 from tutti.testing import Node
 
@@ -280,23 +278,6 @@ def test_released_retention(node, recwarn, age, stored, warning_count):
     assert retention == {"max_age": stored, "max_runs": 50}
 
 
-def test_a_start_deploys_over_the_same_schedule_of_the_released_package(node):
-    triggers = [
-        {
-            "type": "CRON",
-            "cron": "0,30 3 1 1 *",
-            "timezone": "UTC",
-            "run_in_gap": True,
-            "every_minute": True,
-        },
-        {"type": "INTERVAL", "interval": "7d", "catchup": "latest"},
-    ]
-    node.push(workflow("upgraded", extra={"time_triggers": triggers}))
-    schedule = ["0,30 3 1 1 *", {"every": dt.timedelta(weeks=1), "catchup": "latest"}]
-    node.start(workflow("upgraded", {"new": {}}, schedule=schedule)).wait(PATIENCE)
-    assert list(stored_steps(node, "upgraded")) == ["new"]
-
-
 def test_the_cli_reads_the_short_forms_for_a_trial(node, tmp_path):
     (tmp_path / "flow.py").write_text(
         'import tutti\n\n@tutti.workflow(schedule="@daily", timezone="Asia/Tokyo", catchup="none")\n'
@@ -316,17 +297,3 @@ def test_the_cli_reads_the_short_forms_for_a_trial(node, tmp_path):
         ]
         == "Asia/Tokyo"
     )
-
-
-@pytest.mark.parametrize(("version", "is_old"), [("0.2.0", True), (tutti.__version__, False)])
-def test_a_rejection_by_an_old_server_says_so(version, is_old):
-    definition = workflow("any").definition()
-    assert (
-        definition["workflow"]["tutti"] == 1
-    )  # Release 0.3.0 rejects an unknown field only there.
-    operation = push_json(Api(0), definition, None, "ana")
-    next(operation)
-    assert operation.send(Response(400, b'{"message": "unknown field"}')).target == "/api/v3/node"
-    with pytest.raises(BadRequest, match="unknown field") as raised:
-        operation.send(Response(200, json.dumps({"version": version}).encode()))
-    assert ("upgrade it" in str(raised.value)) == is_old

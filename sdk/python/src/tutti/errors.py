@@ -78,7 +78,7 @@ class ConnectionFailed(TuttiError, ConnectionError):
 
 
 class ServerTooOld(TuttiError):
-    """A member of the cluster is too old for a dry run, a precondition or a trial, so the request was not sent."""
+    """The server is too old for a dry run, a precondition or an environment, so the request was not sent."""
 
 
 class ApiError(TuttiError):

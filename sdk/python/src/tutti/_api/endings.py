@@ -57,8 +57,7 @@ class Reschedule(Ending):
 
 
 def outcome_output(outcome: dict[str, Any]) -> dict[str, Any]:
-    """Release 0.3.0 would store the outcome as an output and let the step succeed, but it rejects a list of objects."""
-    return {"tutti_outcome": {"requires_upgraded_servers": [{}], **outcome}}
+    return {"tutti_outcome": outcome}
 
 
 def _time_field(after: object, at: object) -> dict[str, float]:

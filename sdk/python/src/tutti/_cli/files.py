@@ -15,7 +15,7 @@ from tutti._project.layout import root_above
 from tutti._project.surroundings import start_directory
 from tutti._values.names import module_of_file
 from tutti.client.sync_run import Run
-from tutti.errors import NotFound, TuttiError
+from tutti.errors import TuttiError
 
 
 def target_path(directory: str, name: str) -> pathlib.Path:
@@ -45,10 +45,7 @@ def download_root(directory: str, files: list[dict[str, Any]]) -> str:
 
 
 def project_files(run: Run[Any]) -> list[dict[str, Any]]:
-    try:
-        return list(run._connection.run(run._operations.get("project-files"))["files"])
-    except NotFound:  # Release 0.4.0 has no such files.
-        return []
+    return list(run._connection.run(run._operations.get("project-files"))["files"])
 
 
 def _blob_of(file: dict[str, Any]) -> dict[str, Any]:

@@ -23,9 +23,7 @@ def _pod_entries(options: Mapping[str, Any]) -> dict[str, Any]:
 def resource_settings(options: Mapping[str, Any]) -> dict[str, Any]:
     """The step parameters for the resource options. Raises ValueError for an invalid amount."""
     request = {name: options[name] for name in RESOURCE_OPTIONS if name in options}
-    if (
-        request.keys() == {"memory_mb"} and "kubernetes" not in options
-    ):  # Servers of all releases know this form.
+    if request.keys() == {"memory_mb"} and "kubernetes" not in options:
         return {"job_memory_mb": request["memory_mb"]}
     for name, amount in request.items():
         if (

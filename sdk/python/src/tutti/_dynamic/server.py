@@ -16,7 +16,6 @@ from collections.abc import Iterable
 from typing import Any
 
 from tutti._runtime.server import StepServer
-from tutti.errors import ServerTooOld
 
 Json = dict[str, Any]
 
@@ -30,8 +29,6 @@ class CallServer:
     """A call is first in `queued`, then in `running`, and then in `finished`."""
 
     def __init__(self, server: StepServer) -> None:
-        if "TUTTI_CALLS_PATH" not in os.environ:
-            raise ServerTooOld("a dynamic workflow needs a server of release 0.4 or later")
         self.queued: dict[str, Json] = {}
         self.running: set[str] = set()
         self.finished: dict[str, Json] = {}

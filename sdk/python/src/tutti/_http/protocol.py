@@ -135,23 +135,22 @@ class Api:
         self.retry_timeout = retry_timeout
         self._needs_environments = needs_environments
 
-    def has_capability(self, name: str) -> Operation[bool]:
+    def require_supported_server(self) -> Operation[None]:
+        """Call this before a request that an unsupported server would misread instead of reject.
+        It would apply a dry run, or act on production instead of an environment.
+        """
         try:
-            return (
-                name
-                in (yield from Api(self.retry_timeout).call("GET", api_path("capabilities")))[
-                    "capabilities"
-                ]
-            )
+            found = yield from Api(self.retry_timeout).call("GET", api_path("capabilities"))
         except errors.NotFound:
-            return False
+            found = {"capabilities": []}
+        if not {"plans", "environments"} <= set(found["capabilities"]):
+            raise errors.ServerTooOld(
+                "the server is too old, so nothing was sent; upgrade it to release 0.6.0 or later"
+            )
 
     def send(self, request: Request) -> Operation[Response]:
-        # An older server would ignore the header, and act on production.
-        if self._needs_environments and not (yield from self.has_capability("environments")):
-            raise errors.ServerTooOld(
-                "the server, or a member of its cluster, is too old for environments, so nothing was sent; upgrade all members"
-            )
+        if self._needs_environments:
+            yield from self.require_supported_server()
         self._needs_environments = False
         backoff = Backoff(self.retry_timeout)
         while not 200 <= (response := (yield request)).status < 300:

@@ -37,9 +37,7 @@ class ServerCheckpoints(Checkpoints):
     def __init__(self, step_uuid: str) -> None:
         super().__init__(os.environ.get("TUTTI_WORK_DIR"))
         if "TUTTI_JOB" not in os.environ:
-            raise TuttiError(
-                "checkpoints are not available: the step has no access to its server, or the server is too old"
-            )
+            raise TuttiError("checkpoints are not available: the step has no access to its server")
         if "TUTTI_NO_NETWORK" in os.environ:
             raise TuttiError(
                 "checkpoints need the server, but the step's sandbox has no network; "

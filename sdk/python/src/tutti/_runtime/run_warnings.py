@@ -28,7 +28,7 @@ def warn(reason: str, message: str, *, topic: str = "", also_if_rescheduled: boo
 
 
 def report_warnings() -> None:
-    """Call this after the outputs are written. To a server of release 0.4.0, the list is an ordinary output."""
+    """Call this after the outputs are written."""
     if not _pending:
         return
     texts = [
@@ -44,7 +44,7 @@ def report_warnings() -> None:
         with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
             content = file.read()
         report = json.loads(content or '{"params": {}}')
-        # Release 0.4.0 would fail such a call for having an output. The last call of the step is observed too.
+        # The last call of the step is observed too, and reports what still applies.
         if (
             report.get("tutti_outcome", {}).get("status") == "rescheduled"
             and not also_if_rescheduled

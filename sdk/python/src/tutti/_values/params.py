@@ -233,8 +233,7 @@ def in_both_forms(tree: Any, schema: Schema, codec: Codec, inline: bool) -> tupl
 def as_literal(param: Param) -> Param:
     """Returns the parameter in a form that the server does not interpolate.
 
-    Only a value with a dollar sign needs the field `literal`. That form has no `type`, so a server
-    before 0.5 rejects it instead of misreading it.
+    Only a value with a dollar sign needs the field `literal`.
     """
     return {"literal": param["value"]} if "$" in str(param["value"]) else param
 

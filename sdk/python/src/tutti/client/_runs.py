@@ -175,8 +175,7 @@ class RunOperations:
         }
         try:
             summary = yield from self.summary()
-        except (NotFound, PermissionDenied):
-            # A server up to 0.5.0 has no summaries, and the token of a step may not read them.
+        except PermissionDenied:  # The token of a step may not read summaries.
             reasons = (yield from self.get("why"))["reasons"]
             causes = [
                 ": ".join(filter(None, (reason.get("step_id"), reason["message"])))

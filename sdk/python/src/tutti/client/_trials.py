@@ -16,8 +16,13 @@ from typing import TYPE_CHECKING, Any, cast
 from tutti._http.blobs import upload
 from tutti._http.protocol import Api, Operation, api_path
 from tutti._workflow import Workflow
-from tutti.client._deployments import notify, notify_pushed, set_pointer, version_of
-from tutti.client._plans import require_upgraded
+from tutti.client._deployments import (
+    check_undecided_files,
+    notify,
+    notify_pushed,
+    set_pointer,
+    version_of,
+)
 from tutti.client._runs import RunOperations
 from tutti.client._workflows import request_uuid, run_params
 from tutti.client.responses import ProbeResult
@@ -82,7 +87,7 @@ def start_trial(
         raise ValueError(
             "from_instance requires only; without it, all steps run and read nothing from that instance"
         )
-    yield from require_upgraded(api, "trials")
+    yield from check_undecided_files(api, exported)
     trials: dict[str, tuple[str, int]] = {}
     for entry in exported:
         compiled = entry.compiled
@@ -123,7 +128,6 @@ def start_trial(
 
 
 def _probe(api: Api, path: str, body: Any) -> Operation[ProbeResult]:
-    yield from require_upgraded(api, "connection tests and previews")
     started = yield from api.call("POST", path, body)
     workflow_id, instance_id = started["workflow_id"], started["workflow_instance_id"]
     yield from RunOperations(api, workflow_id, instance_id, started["workflow_run_id"]).wait(None)

@@ -31,8 +31,6 @@ if TYPE_CHECKING:
 
     from tutti._project.export import Exported
 
-__all__ = ["Client", "Run"]  # 0.3.0 defined Run here
-
 P = ParamSpec("P")
 R = TypeVar("R")
 
@@ -102,9 +100,6 @@ class Client:
 
         Args:
             workflow: A function with `@tutti.workflow`.
-
-        Raises:
-            ServerTooOld: A member of the cluster has no dry runs.
         """
         return self._connection.run(
             _deployments.plan(self._api, self._export(workflow), self._connection.settings.user)
@@ -168,9 +163,6 @@ class Client:
 
         Args:
             definition: As for `push_definition`.
-
-        Raises:
-            ServerTooOld: A member of the cluster has no dry runs.
         """
         return self._connection.run(
             _deployments.plan_json(self._api, definition, self._connection.settings.user)
@@ -603,7 +595,6 @@ class Client:
 
         Raises:
             ApiError: The server rejects the request.
-            ServerTooOld: The path has a dry run or a precondition that a member of the cluster would ignore.
         """
         return self._connection.run(
             _plans.call(self._api, method, f"/api/v3/{path.lstrip('/')}", body)

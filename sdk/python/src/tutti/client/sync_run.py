@@ -239,9 +239,6 @@ class Run(Generic[R]):
 
         Args:
             from_beginning, version, params: As for `restart`.
-
-        Raises:
-            ServerTooOld: A member of the cluster has no dry runs.
         """
         return cast(
             ActionPlan,
@@ -251,19 +248,11 @@ class Run(Generic[R]):
         )
 
     def plan_stop(self) -> ActionPlan:
-        """Returns what `stop` would do, or raises its errors. It changes nothing.
-
-        Raises:
-            ServerTooOld: A member of the cluster has no dry runs.
-        """
+        """Returns what `stop` would do, or raises its errors. It changes nothing."""
         return cast(ActionPlan, self._connection.run(self._operations.end("stop", dry_run=True)))
 
     def plan_kill(self) -> ActionPlan:
-        """Returns what `kill` would do, or raises its errors. It changes nothing.
-
-        Raises:
-            ServerTooOld: A member of the cluster has no dry runs.
-        """
+        """Returns what `kill` would do, or raises its errors. It changes nothing."""
         return cast(ActionPlan, self._connection.run(self._operations.end("kill", dry_run=True)))
 
     def __repr__(self) -> str:

@@ -17,7 +17,7 @@ from typing import Any
 from tutti._api.source import Source
 from tutti._api.worker import Worker
 from tutti._http.connection import Connection
-from tutti._http.protocol import Api, api_path
+from tutti._http.protocol import Api
 from tutti._http.settings import Settings, load_settings
 from tutti.workers._executors import ProcessExecutor, ThreadExecutor
 from tutti.workers._poller import Poller
@@ -64,11 +64,9 @@ def _shut_down(pollers: list[Poller | SourcePoller], grace: float) -> None:
 
 
 def _require_environments(settings: Settings) -> None:
-    """An older server would hand out the jobs of production."""
+    """An unsupported server would hand out the jobs of production."""
     with contextlib.closing(Connection(settings)) as connection:
-        connection.run(
-            Api(_CHECK_RETRY_SECONDS, needs_environments=True).call("GET", api_path("capabilities"))
-        )
+        connection.run(Api(_CHECK_RETRY_SECONDS).require_supported_server())
 
 
 def serve(

@@ -20,13 +20,6 @@ public class ApiException extends TuttiException {
     this.problem = problem.toString();
   }
 
-  /** The same rejection with another explanation. */
-  ApiException explained(String cause) {
-    JsonObject changed = JsonParser.parseString(problem).getAsJsonObject();
-    changed.addProperty("detail", cause + " It responded: " + getMessage());
-    return of(status, changed.toString());
-  }
-
   static ApiException of(int status, String body) {
     JsonObject problem;
     try {

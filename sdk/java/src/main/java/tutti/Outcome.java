@@ -60,8 +60,6 @@ public final class Outcome {
   }
 
   private static JsonObject with(Record result, JsonObject outcome) {
-    // Release 0.3.0 would store the outcome as an output and let the step succeed, but it rejects a list of objects.
-    outcome.add("requires_upgraded_servers", Json.GSON.toJsonTree(List.of(new JsonObject())));
     JsonObject outputs = toOutputs(result);
     if (outputs.asMap().put("tutti_outcome", outcome) != null) {
       throw new IllegalArgumentException("the outputs of an outcome cannot be another outcome");

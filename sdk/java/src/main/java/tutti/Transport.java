@@ -41,7 +41,7 @@ final class Transport {
   private final HttpClient http;
   private final FreezeDetector freezes;
   private final AtomicInteger current = new AtomicInteger();
-  private volatile boolean hasEnvironments;
+  private volatile boolean isSupported;
 
   Transport(Settings settings, String explicitUser, SSLContext explicitTls, Duration retryTimeout) {
     this.retryTimeout = retryTimeout;
@@ -75,8 +75,8 @@ final class Transport {
   }
 
   HttpResponse<byte[]> exchange(Request request, Duration timeout, Duration retryFor) {
-    if (!environment.isEmpty() && !hasEnvironments) {
-      requireEnvironments(timeout, retryFor);
+    if (!environment.isEmpty() && !isSupported) {
+      requireSupportedServer(timeout, retryFor);
     }
     return send(request, timeout, retryFor);
   }
@@ -99,17 +99,17 @@ final class Transport {
     }
   }
 
-  /** An older server would ignore the header, and act on production. */
-  private void requireEnvironments(Duration timeout, Duration retryFor) {
+  /** Call this before a request that an unsupported server would misread. It would apply a dry run, or act on production. */
+  void requireSupportedServer(Duration timeout, Duration retryFor) {
     try {
       var request = new Request("GET", "/capabilities", null, Map.of(), true);
-      hasEnvironments = parse(send(request, timeout, retryFor)).get("capabilities") instanceof JsonArray names
-          && names.contains(new JsonPrimitive("environments"));
+      isSupported = parse(send(request, timeout, retryFor)).get("capabilities") instanceof JsonArray names
+          && names.contains(new JsonPrimitive("plans")) && names.contains(new JsonPrimitive("environments"));
     } catch (ApiException.NotFound error) {
-      hasEnvironments = false;
+      isSupported = false;
     }
-    if (!hasEnvironments) {
-      throw new TuttiException("the server, or a member of its cluster, is too old for environments, so nothing was sent; upgrade all members");
+    if (!isSupported) {
+      throw new TuttiException("the server is too old, so nothing was sent; upgrade it to release 0.6.0 or later");
     }
   }
 

@@ -70,7 +70,7 @@ public sealed class Value<T> permits Param, Output {
     if (constant == null) {
       return Json.object("type", type.toString(), "expression", code(reader));
     }
-    // Only a value with a dollar sign needs the field literal. Without a type, no server before 0.5 can overlook it.
+    // Only a value with a dollar sign needs the field literal.
     return constant.toString().contains("$") ? Json.object("literal", constant) : Json.object("type", type.toString(), "value", constant);
   }
 }

@@ -49,8 +49,7 @@ class Check:
     limit: int = 1000
     is_test: bool = False
     connection: Connection | None = None
-    # The large parts of the cursor. None while the cluster has a member of release 0.3, which must be able to read the cursor.
-    pages: Mapping[str, str] | None = None
+    pages: Mapping[str, str] = dataclasses.field(default_factory=dict)  # large parts of the cursor
     position: str | None = None  # of the last seek, unless that was to the beginning or to now
     signal: str = "SIGNAL"
     timezone: str = "UTC"  # of the partitions that the signal declares
@@ -101,11 +100,7 @@ class Findings:
         self._check = check
         self._bytes = 0
         self._pages: dict[str, str | None] = {}
-        self._backlog = (
-            Backlog(check.limit)
-            if has_backlog and check.pages is not None and not check.is_test
-            else None
-        )
+        self._backlog = Backlog(check.limit) if has_backlog and not check.is_test else None
 
     def __len__(self) -> int:
         return len(self.events) + len(self.messages) + len(self.unreadable)
@@ -172,7 +167,6 @@ class Findings:
 
     def set_pages(self, prefix: str, texts: Mapping[str, str]) -> None:
         """Replaces the pages whose names start with `prefix`. Only those that differ are reported."""
-        assert self._check.pages is not None, "the cluster stores pages"
         before = pages_with_prefix(self._check, prefix)
         self._pages |= {
             prefix + name: texts.get(name)
@@ -182,7 +176,10 @@ class Findings:
 
     def report(self) -> dict[str, Any]:
         lag = self.lag + (self._backlog.count if self._backlog else 0)
-        report = {
+        backlog = (
+            self._backlog.pages(self.lag, is_recurrence=self.is_recurrence) if self._backlog else {}
+        )
+        return {
             "events": self.events,
             "messages": self.messages,
             "unreadable": self.unreadable,
@@ -190,26 +187,17 @@ class Findings:
             "lag": lag,
             "more": self.more or lag > 0,
             "dataset": self.dataset,
+            "pages": self._pages | backlog,
+            "recurrence": self.is_recurrence,
+            "warning": self.warning,
         }
-        if self._check.pages is not None:
-            backlog = (
-                self._backlog.pages(self.lag, is_recurrence=self.is_recurrence)
-                if self._backlog
-                else {}
-            )
-            report |= {
-                "pages": self._pages | backlog,
-                "recurrence": self.is_recurrence,
-                "warning": self.warning,
-            }
-        return report
 
 
 def pages_with_prefix(check: Check, prefix: str) -> dict[str, str]:
     """Returns the pages whose names start with `prefix`, sorted, by the rest of their names."""
     return {
         name.removeprefix(prefix): text
-        for name, text in sorted((check.pages or {}).items())
+        for name, text in sorted(check.pages.items())
         if name.startswith(prefix)
     }
 

@@ -9,6 +9,7 @@ partitions are reported as a reset instead of missing a change.
 
 from __future__ import annotations
 
+import dataclasses
 import json
 from typing import Any
 
@@ -74,7 +75,7 @@ def run(check: Check) -> Findings:
     log = _Log(check)
     findings = Findings(check, *log.dataset, has_backlog=True)
     position = Position(**check.cursor) if check.cursor else _first_position(check, log)
-    findings.cursor = position.to_cursor()
+    findings.cursor = dataclasses.asdict(position)
     # None in this list means that some changed partition is unknown, so that all are reported.
     changed: list[dict[str, Any] | None] = [None]
     target = position.target

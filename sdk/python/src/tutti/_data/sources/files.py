@@ -120,7 +120,7 @@ def report_new_files(
     is_unseen = _unseen_test(cursor, selection, seen) if cursor.get("seen") else None
 
     is_directory = check.connection is None or check.connection.kind == "sftp"
-    may_remember = check.pages is not None and is_directory and "lookback_ms" not in check.settings
+    may_remember = is_directory and "lookback_ms" not in check.settings
     files = (
         list(itertools.islice(listing, SEEN_MAX + 1))
         if may_remember and cursor.get("seen", True)
@@ -149,8 +149,7 @@ def report_new_files(
         findings.cursor |= time_window.advance(
             files, left, cursor["floor"], now_ms, lookback_ms
         ) | ({"seen": False} if may_remember else {})
-    if check.pages is not None:
-        store_seen(findings, _seen_after(seen, files, left) if remembers else ())
+    store_seen(findings, _seen_after(seen, files, left) if remembers else ())
 
 
 def _unseen_test(

@@ -42,9 +42,7 @@ def main(params: dict[str, Any]) -> None:
     checks = [_check_of(request, target) for request in params["checks"]]
     module = f"{__package__}.{params['checks'][0]['type']}"
     # Importing a driver can take a second, which a backlog does not need and the timeout does not cover.
-    if not all(
-        any(name.startswith(backlog.PREFIX) for name in check.pages or ()) for check in checks
-    ):
+    if not all(any(name.startswith(backlog.PREFIX) for name in check.pages) for check in checks):
         importlib.import_module(module)
     reports = _run_all(lambda check: importlib.import_module(module).run(check), checks)
     texts, size = [], 0
@@ -63,7 +61,7 @@ def report_of(run: Callable[[Check], Findings], check: Check) -> Report:
     """Returns the report of one check. If an earlier check has left a *backlog*, events that did
     not fit into one commit, it reports those instead of asking the source again.
     """
-    return backlog.report_first_page(check.pages or {}) or run(check).report()
+    return backlog.report_first_page(check.pages) or run(check).report()
 
 
 def _check_of(request: dict[str, Any], target: Connection | None) -> Check:
@@ -76,7 +74,7 @@ def _check_of(request: dict[str, Any], target: Connection | None) -> Check:
         request["limit"],
         request["test"],
         target,
-        request.get("pages"),
+        request["pages"],
         request.get("position"),
         request["signal"],
         request.get("timezone", "UTC"),

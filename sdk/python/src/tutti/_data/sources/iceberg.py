@@ -9,6 +9,7 @@ partitions whose files differ (see `iceberg_states`), or else all of them, as a 
 
 from __future__ import annotations
 
+import dataclasses
 import json
 from collections.abc import Iterable, Iterator
 from typing import Any
@@ -30,7 +31,7 @@ def run(check: Check) -> Findings:
     table = _load_table(check)
     findings = Findings(check, *datasets.at_location(table.location())[:2], has_backlog=True)
     position = Position(**check.cursor) if check.cursor else _first_position(check, table)
-    findings.cursor = position.to_cursor()
+    findings.cursor = dataclasses.asdict(position)
     # If the last check could not report all partitions of a snapshot, continue with that snapshot.
     target = table.snapshot_by_id(position.target) or table.current_snapshot()
     if target is None:

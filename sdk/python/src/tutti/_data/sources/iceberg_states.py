@@ -43,8 +43,7 @@ class PartitionStates:
         """`snapshot_id` is the last snapshot that was read from this table. `entries` yields the
         partition and the path of each file in some manifests of a table.
         """
-        # A test of the source stores nothing, and not every check has pages.
-        self._is_enabled = check.pages is not None and not check.is_test
+        self._is_enabled = not check.is_test  # A test of the source stores nothing.
         self._table = table
         self._entries = entries
         # The last snapshot that was read, or None if it has expired.
@@ -61,7 +60,7 @@ class PartitionStates:
         """Returns the partitions whose files differ between the last snapshot and `target`.
 
         Returns None if it cannot tell: the last snapshot has expired and its states were not
-        stored, or the check is a test or has no pages.
+        stored, or the check is a test.
         """
         if self._is_enabled and self._earlier:
             difference = self._difference(target)

@@ -34,22 +34,20 @@ from tutti._data.sources.check import Check, Findings, digest, parse_time
 from tutti._data.sources.query import Query, Row, is_after, is_in_future, to_json
 from tutti._data.sources.seen import SEEN_MAX, load_seen, store_seen
 
-# Without pages, the digests have to fit into the cursor.
-_INLINE_DIGESTS_MAX = 20_000
-# With pages, one query may report this many times `check.limit` rows.
+# One query may report this many times `check.limit` rows.
 _COMMITS_PER_QUERY = 10
 
 
 @dataclasses.dataclass
 class Cursor:
-    """What one check leaves for the next. It is stored, and release 0.3 wrote only the first three
-    fields.
+    """What one check leaves for the next. It is stored, so an old one may have only the first
+    three fields.
     """
 
     column: str | None
     # All rows up to this value of `column` were reported. A row's value is its `position`.
     value: Any
-    # The digests of the reported rows, separated by spaces, if they are not in pages.
+    # In an old cursor, the digests of the reported rows, separated by spaces. Checks write pages.
     known: str = ""
     # What the query read and returned last time, to notice changes.
     columns: list[str] | None = None
@@ -97,16 +95,14 @@ def run(check: Check) -> Findings:
                 f"has skipped rows that the limit of its query cut off. To send them, use ORDER BY {query.column} ASC and run "
                 f"'{check.seek_command(previous)}'. To keep skipping them, set limited_rows to skip"
             )
-    if check.pages is not None:
-        store_seen(
-            findings,
-            [name for name in before if name in known]
-            + [name for name in known if name not in before],
-        )
+    store_seen(
+        findings,
+        [name for name in before if name in known] + [name for name in known if name not in before],
+    )
     findings.cursor = dataclasses.asdict(
         dataclasses.replace(
             cursor,
-            known=" ".join(sorted(known)) if check.pages is None else "",
+            known="",
             columns=query.columns,
             query=text,
             database=query.database,
@@ -158,7 +154,7 @@ def _first_cursor(check: Check, query: Query) -> tuple[Cursor, dict[str, None]]:
             or not is_after(row.position, cursor.value)
             or (check.position is None and is_in_future(row.position))
         ):
-            _remember(check, known, row)
+            _remember(known, row)
     return cursor, known
 
 
@@ -307,10 +303,10 @@ def _report_new_rows(
                 findings.lag += 1
                 yield row
             elif row.digest not in known:
-                _remember(check, known, row)
+                _remember(known, row)
                 reported.append(row._replace(params={}))
 
-    count = check.limit * (1 if check.pages is None else _COMMITS_PER_QUERY)
+    count = check.limit * _COMMITS_PER_QUERY
     for index, row in enumerate(
         heapq.nsmallest(count + 1, new_rows(), key=lambda row: row.position)
     ):
@@ -319,7 +315,7 @@ def _report_new_rows(
             break
         if row.digest not in known:
             findings.add_event(row.digest, row.params)
-            _remember(check, known, row)
+            _remember(known, row)
             reported.append(row)
         findings.lag -= 1
     if cursor.columns not in (None, query.columns):
@@ -354,10 +350,10 @@ def _has_skipped_rows(query: Query, previous: Any, value: Any, known: dict[str, 
     return were_sent == {True, False}
 
 
-def _remember(check: Check, known: dict[str, None], row: Row) -> None:
+def _remember(known: dict[str, None], row: Row) -> None:
     known[row.digest] = None
-    if len(known) > (limit := _INLINE_DIGESTS_MAX if check.pages is None else SEEN_MAX):
+    if len(known) > SEEN_MAX:
         raise DataError(
-            f"the query returns more than {limit:,} rows again and again; set cursor to a column that grows, "
+            f"the query returns more than {SEEN_MAX:,} rows again and again; set cursor to a column that grows, "
             "filter by :cursor, or shorten lookback"
         )

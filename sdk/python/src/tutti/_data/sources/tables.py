@@ -27,14 +27,6 @@ class Position:
     offset: int = 0
     listing: str | None = None  # a digest of the list that `offset` counts in
 
-    def to_cursor(self) -> dict[str, Any]:
-        """Release 0.3 fails on a field that it does not know."""
-        return {
-            name: value
-            for name, value in dataclasses.asdict(self).items()
-            if name != "listing" or value
-        }
-
 
 def report_change(
     check: Check,
@@ -64,7 +56,7 @@ def report_change(
             f"partitions, more than max_reset. To send them, raise max_reset; to skip them, run '{check.seek_command('now')}'"
         )
     # An expiry between two checks can change how the partitions are found.
-    listing = None if check.pages is None else digest(texts)
+    listing = digest(texts)
     previous = "" if position.snapshot is None else str(position.snapshot)
     common: Partition = {"snapshot": str(target), "previous": previous, "reset": int(is_reset)}
     # After a rollback, the same two snapshots can be a change again.
@@ -96,4 +88,4 @@ def report_change(
     )
     # The table may have changed again while this change took several checks.
     findings.more = position.target is not None
-    findings.cursor = after.to_cursor()
+    findings.cursor = dataclasses.asdict(after)
