@@ -127,7 +127,7 @@ def finished(node, dag, instance=1):
 
 
 def errors(node, dag, instance=1):
-    return tutti(node, "errors", dag, instance, "-o", "text", code=None).stdout
+    return tutti(node, "run", "errors", dag, instance, "-o", "text", code=None).stdout
 
 
 def results(node, dag, instance=1):

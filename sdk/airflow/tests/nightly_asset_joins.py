@@ -2,8 +2,7 @@
 
 import uuid
 
-import pytest
-from airflow_harness import make_folder, push_with_0_4, results, tutti, write
+from airflow_harness import make_folder, results, tutti, write
 from harness import eventually
 from login_harness import LoginNode
 from role_harness import User
@@ -17,6 +16,9 @@ with DAG(pathlib.Path(__file__).stem, schedule={}):
     count()
 """
 BOTH = CONSUMER.format('Asset("left") & Asset("right")')
+WIDE = CONSUMER.format(
+    'AssetAll(*(AssetAny(*(Asset(x + "s" * n) for n in range(17))) for x in ("left", "right")))'
+)
 
 
 def send(node, *assets, prefix=""):
@@ -32,12 +34,11 @@ def await_success(node, workflow):
     )
 
 
-@pytest.mark.airflow_3_3
-def test_a_push_keeps_the_events_that_have_waited_since_release_0_4(node, tmp_path):
-    push_with_0_4(node, make_folder(tmp_path, old_join=BOTH))
+def test_a_push_keeps_the_events_that_wait_in_the_workflow(node, tmp_path):
+    tutti(node, "push", make_folder(tmp_path, old_join=WIDE))
     send(node, "left")
     await_success(node, "old_join.asset-condition")
-    tutti(node, "push", make_folder(tmp_path, new_join=BOTH))
+    tutti(node, "push", make_folder(tmp_path, old_join=BOTH, new_join=BOTH))
     assert node.call("GET", "/workflows/new_join.asset-condition/overview").status == 404
     for asset, dag in (("right", "old_join"), ("left", "new_join")):
         send(node, asset)
@@ -45,12 +46,12 @@ def test_a_push_keeps_the_events_that_have_waited_since_release_0_4(node, tmp_pa
         assert results(node, dag) == {"count": 2}
 
 
-@pytest.mark.airflow_3_3
-def test_a_promotion_keeps_the_events_that_have_waited_since_release_0_4(node, tmp_path):
+def test_a_promotion_keeps_the_events_that_wait_in_the_workflow(node, tmp_path):
     write(
-        root := make_folder(tmp_path, joined=BOTH).parent, {"tutti.yaml": "project: {name: store}"}
+        root := make_folder(tmp_path, joined=WIDE).parent, {"tutti.yaml": "project: {name: store}"}
     )
-    push_with_0_4(node, root)
+    tutti(node, "push", root)
+    make_folder(tmp_path, joined=BOTH)
     send(node, "left", prefix="store.")
     await_success(node, "store.joined.asset-condition")
     tutti(node, "push", root, "--env", "staging")

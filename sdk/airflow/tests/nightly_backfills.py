@@ -47,13 +47,11 @@ def second_push(node, tmp_path_factory):
     directory = tmp_path_factory.mktemp("backfills")
     tutti(node, "push", make_folder(directory, main=f"IS_FIXED = False{SOURCE}"))
     for name in NEW_SCHEDULES:
-        for command, *arguments in (
-            ["pause"],
-            ["backfill", *RANGE],
-            ["backfill", "--stop", 1],
-            ["resume"],
-        ):
-            tutti(node, command, f"resumed_{name}", *arguments)
+        workflow = f"resumed_{name}"
+        tutti(node, "workflow", "pause", workflow)
+        tutti(node, "backfill", workflow, *RANGE)
+        tutti(node, "backfill", workflow, "--stop", 1)
+        tutti(node, "workflow", "resume", workflow)
         tutti(node, "backfill", f"rerun_{name}", *RANGE)
         finished(node, f"rerun_{name}")
         if name != "hourly":  # It waits for its past.
@@ -71,7 +69,7 @@ def test_a_resumed_backfill_keeps_its_dates(node, name):
 
 @pytest.mark.parametrize("name", NEW_SCHEDULES)
 def test_a_rerun_keeps_its_dates(node, name):
-    tutti(node, "partitions", f"workflow:rerun_{name}", "--run", "failed", "--yes")
+    tutti(node, "signal", "partitions", f"workflow:rerun_{name}", "--run", "failed", "--yes")
     assert [results(node, f"rerun_{name}", instance)["show"] for instance in (3, 4)] == EXPECTED
 
 

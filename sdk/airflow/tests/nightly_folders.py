@@ -154,7 +154,7 @@ def test_conf_has_all_parameters_of_the_start(runs):
     ] == {"count": 3, "region": "north"}
     assert results(runs, "configured", start(runs, "configured"))["show"][0] == {}
     runs.run(
-        "tutti: 1\nworkflow: {id: configuring, owner: ana, jobs: [{subworkflow: {id: configured, params: {region: south}}}]}"
+        "tutti: 2\nworkflow: {id: configuring, owner: ana, jobs: [{subworkflow: {id: configured, params: {region: south}}}]}"
     )
     assert results(runs, "configured", 3)["show"][0] == {"region": "south"}
 
@@ -165,7 +165,7 @@ def test_conf_has_parameters_with_reserved_names(runs):
         results(runs, "reserved", start(runs, "reserved", RUN_TS=1000, **conf))["show"][0] == conf
     )
     runs.run(
-        "tutti: 1\nworkflow: {id: reserving, owner: ana, jobs: [{subworkflow: {id: reserved, params: {REGION: us}}}]}"
+        "tutti: 2\nworkflow: {id: reserving, owner: ana, jobs: [{subworkflow: {id: reserved, params: {REGION: us}}}]}"
     )
     assert results(runs, "reserved", 2)["show"][0] == {"REGION": "us"}
     assert "keeps its own value" not in tutti(runs, "run", "reserved", "-p", "env=prod").stderr

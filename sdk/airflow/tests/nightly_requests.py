@@ -107,7 +107,7 @@ def test_conf_has_undeclared_parameters_with_any_name(node: Node) -> None:
         results(node, "undeclared", instance := start(node, "undeclared", **conf))["show"] == conf
     )
     node.run(
-        f"tutti: 1\nworkflow: {{id: passing, owner: ana, jobs: [{{subworkflow: {{id: undeclared, params: {json.dumps(conf)}}}}}]}}"
+        f"tutti: 2\nworkflow: {{id: passing, owner: ana, jobs: [{{subworkflow: {{id: undeclared, params: {json.dumps(conf)}}}}}]}}"
     )
     assert results(node, "undeclared", instance + 1)["show"] == conf
 

@@ -145,7 +145,7 @@ def test_reset_dag_run_repeats_the_run_and_waits_for_its_new_result(node, tmp_pa
 def test_reset_dag_run_rejects_an_unfinished_run(node):
     results(node, "impatient", start(node, "impatient"))
     results(node, "held")
-    tutti(node, "pause", "held")
+    tutti(node, "workflow", "pause", "held")
     assert [states(node, "impatient", start(node, "impatient"))["a"] for _ in range(2)] == [
         "success",
         "failed",

@@ -20,7 +20,7 @@ from airflow_harness import (
 from harness import eventually
 
 NATIVE = """
-tutti: 1
+tutti: 2
 workflow:
   id: native
   owner: ana
@@ -29,7 +29,7 @@ workflow:
     - job: {id: greet, type: shell, script: 'echo "{\\"value\\": \\"hi $who\\"}" > "$TUTTI_OUTPUT"'}
 """
 PARENT = """
-tutti: 1
+tutti: 2
 workflow:
   id: parent
   owner: ana
@@ -94,7 +94,7 @@ def test_loaded_variables_connections_and_pools_apply(node):
     assert "password *** key ***" in tutti(node, "logs", "settings", 1, "read").stdout
     assert results(node, "settings", start(node, "settings"))["read"][0] == "10"
     load(node, variables={"n": 2})
-    node.tutti("permits", "warehouse", 0)
+    node.tutti("limit", "set", "warehouse", 0)
     instance = start(node, "settings")
     eventually(
         lambda: (
@@ -175,7 +175,7 @@ def test_backfills_and_sensors_select_runs_by_logical_date(node):
         "success",
     ]
     for step in ("task", "run"):
-        tutti(node, "retry", "follower", 1, step)
+        tutti(node, "step", "retry", "follower", 1, step)
     assert states(node, "follower") == {"task": "success", "run": "success"}
     # The second run has this `RUN_TS`, but another logical date.
     start(node, "follower", RUN_TS=milliseconds("2026-01-03"))
@@ -197,14 +197,14 @@ def test_dags_and_workflows_start_and_wait_for_each_other(node):
 def test_asset_events_of_tasks_and_of_other_senders_start_a_dag(node):
     for _ in range(2):
         results(node, "producer", start(node, "producer"))
-    node.tutti("signal", "airflow/assets/rates", "-p", "day=7")
+    node.tutti("signal", "send", "airflow/assets/rates", "-p", "day=7")
     expected = [None, *[[{"rows": 5, "cost": "$x"}, "producer"]] * 2, [{"day": 7}, None]]
     assert results(node, "consumer")["consume"] == expected
     tutti(node, "restart", "consumer", 1, "--from-beginning")
     assert results(node, "consumer")["consume"] == expected
     # The first run has consumed both orders, so new rates alone start nothing.
-    node.tutti("signal", "airflow/assets/rates", "-p", "day=8")
-    node.tutti("signal", "airflow/assets/s3://lake/orders", "-p", "rows=1")
+    node.tutti("signal", "send", "airflow/assets/rates", "-p", "day=8")
+    node.tutti("signal", "send", "airflow/assets/s3://lake/orders", "-p", "rows=1")
     assert results(node, "consumer", 2)["consume"] == [
         None,
         [{"rows": 1}, None],

@@ -18,7 +18,7 @@ STATES = {"CREATED": "queued", "IN_PROGRESS": "running", "SUCCEEDED": "success",
 STARTS_ONE_RUN_PER_EVENT = environment.tested_version() not in ("3.2", "3.3")
 # A shard notices a jump of the clock when its next timer fires.
 TICKER = """
-tutti: 1
+tutti: 2
 workflow:
   id: ticker
   owner: ana

@@ -158,7 +158,7 @@ def test_a_task_that_is_marked_as_successful_keeps_its_xcoms(node):
         120,
     )
     for step in ("retrying", "launch", "invert"):
-        tutti(node, "skip", "marked", 1, step)
+        tutti(node, "step", "skip", "marked", 1, step)
         run = finished(node, "marked")
     assert results(node, "marked")["jobs"] == ["a", "b"]
     assert {task["state"] for task in run["tasks"]} == {"success"}

@@ -144,7 +144,7 @@ def deployed(directory, *options):
                 directory, gate=TRIGGER, main=DAGS, settings=f'[env]\nSHARED = "{directory}"\n'
             ),
         )
-        tutti(node, "pause", "child")
+        tutti(node, "workflow", "pause", "child")
         yield node
     finally:
         for dag in ("few", "many", "narrow", "limits", "pooled"):
@@ -220,7 +220,7 @@ def test_tasks_that_wait_behave_the_same_with_and_without_a_process(tmp_path, me
         eventually(lambda: len(waiting(node, "few")) == (3 if memory == "1MB" else 0), 120)
         assert not (tmp_path / "cleanups").exists()
         (tmp_path / "open").touch()
-        tutti(node, "resume", "child")
+        tutti(node, "workflow", "resume", "child")
         assert results(node, "few") == {"trigger": None, "sensor": None, "deferred": "opened"}
         results(node, "narrow")
         assert [len((tmp_path / name).read_text()) for name in ("submissions", "callbacks")] == [

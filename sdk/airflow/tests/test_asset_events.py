@@ -6,7 +6,7 @@ from harness import eventually
 from tutti_airflow.run import assets
 
 SENDER = """
-tutti: 1
+tutti: 2
 workflow:
   id: sender
   owner: ana
@@ -15,7 +15,7 @@ workflow:
     - job: {id: send, type: shell, script: cp "$report" "$TUTTI_OUTPUT"}
 """
 FOLLOWER = """
-tutti: 1
+tutti: 2
 workflow:
   id: draft-reader
   owner: ana

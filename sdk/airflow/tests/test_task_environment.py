@@ -334,7 +334,7 @@ def test_in_place_a_dag_has_the_directory_and_its_variables(tmp_path):
     make_folder(tmp_path, visits=VISITS)
     write(tmp_path, {".env": "FROM_FILE=b", "data": "c", "visits": "earlier "})
     done = subprocess.run(
-        [BIN / "tutti", "run", "dags/visits.py", "--in-place"],
+        [BIN / "tutti", "run", "dags/visits.py"],
         cwd=tmp_path,
         env=os.environ | {"FROM_SHELL": "a"},
         capture_output=True,

@@ -49,7 +49,7 @@ public class Templates {
     System.out.println(run.logs("report") + run.get(total) + " " + run.files().get(0).name().replaceAll("\\d", ""));
   }
 
-  /** The form "explicit" writes the default policy on each call in Maestro's form, which is what release 0.5.0 sent. */
+  /** The form "explicit" writes the default policy on each call in Maestro's form. */
   private static void pushPolicies(String form) {
     List<Map<String, ?>> variants = List.of(Map.of(), Map.of("retry", Map.of("errors", 5, "platform", 3)),
         Map.of("retry_policy", Map.of("total_retry_limit", 4)));

@@ -48,4 +48,6 @@ def test_a_scheduled_notebook_runs_while_jupyterlab_is_stopped(tmp_path):
                 ],
                 120,
             )
-        node.tutti("pause", node.get("/workflows?first=1")["elements"][0]["workflow_id"])
+        node.tutti(
+            "workflow", "pause", node.get("/workflows?first=1")["elements"][0]["workflow_id"]
+        )

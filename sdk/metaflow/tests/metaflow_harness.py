@@ -45,7 +45,7 @@ def give_to_bob(directory):
 def errors_of_run(node, workflow):
     done = node.tutti("run", workflow, code=None)
     return (
-        node.tutti("errors", workflow, "latest", "-o", "text", code=None).stdout
+        node.tutti("run", "errors", workflow, "latest", "-o", "text", code=None).stdout
         if done.returncode
         else ""
     )

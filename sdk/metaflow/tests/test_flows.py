@@ -18,6 +18,7 @@ def deploy(flows, name):
 
 def errors(node, triggered):
     return node.tutti(
+        "run",
         "errors",
         triggered.deployer.name,
         triggered.name.rpartition("-")[2],

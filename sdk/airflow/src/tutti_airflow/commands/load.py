@@ -64,7 +64,7 @@ def _load_variable(server: Server, prefix: str, key: str, value: str) -> None:
     try:
         Variables(server, prefix).set(key, value)
     except (BadRequest, NotFound):
-        # A pattern of environments and a server of 0.4.0 have only this route.
+        # A pattern of environments has only this route.
         server.call(
             "PUT",
             "secrets",

@@ -191,8 +191,8 @@ class Compilation:
 
     def _compile(self, one: Parsed, dag: Dag, settings: Json, assets: dict[str, Json]) -> None:
         """Adds the DAG to `definitions`. One without tasks is needed too, because others can trigger
-        it. But release 0.5.0 left it out, so it must neither prevent the push nor replace a workflow
-        that does some work.
+        it. But it is often a DAG whose settings are missing, so it must neither prevent the push nor
+        replace a workflow that does some work.
         """
         findings = one.findings if dag.tasks else Findings()
         if not dag.tasks and self._has_stored_steps(dag):

@@ -302,7 +302,7 @@ class StepWriter:
             if task.pool
             else []
         )
-        # Release 0.4.0 asked users to set a limit on this tag, and the runs of its versions count toward no other.
+        # With this tag, `tutti limit set DAG/TASK` lowers the limit without a push.
         if task.limit_in_dag and self._dag.max_active_runs > (
             1 if task.expansion else task.limit_in_dag
         ):
@@ -418,6 +418,7 @@ class StepWriter:
         # Each task parses the file again, and must find the items of a set in the same order as the other tasks.
         settings["env"] = {"PYTHONHASHSEED": "0"} | settings.get("env", {})
         settings["bundle"] = self._settings["bundle"]
+        # A task gets its files from its home, or from `provide_repository`.
         return {name: literal(value) for name, value in settings.items()} | {
-            "python": {"type": "MAP", "value": call}
+            "python": {"type": "MAP", "value": call | {"copy_bundle": literal(False)}}
         }

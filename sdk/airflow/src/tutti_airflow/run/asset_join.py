@@ -1,6 +1,6 @@
 """The step of the workflow that evaluates an asset condition with `&`, once for each event. It does not import Airflow.
 
-A DAG has this workflow only if release 0.4.0 has pushed it, or if its condition has too many alternatives for `start_on`.
+A DAG has this workflow if its condition has too many alternatives for `start_on`. It then keeps it, because events may be waiting in it.
 """
 
 from __future__ import annotations
