@@ -58,7 +58,7 @@ def sheet_values(content):
         ),
         ("from: {path: a.csv}, to: {path: b.csv}, expect: no_rows", "copy.check"),
         ("from: {path: a.csv}, to: {path: b.csv}, expect: 5", "copy.expect must be"),
-        ("from: {path: a.csv}, to: {path: b.csv}, expect: {least: 5}", "copy.expect.least"),
+        ("from: {path: a.csv}, to: {path: b.csv}, expect: {least: 5}", 'unknown key "least"'),
         ("from: {path: a.csv}, to: {path: b.csv}, check: select 1", "requires copy.expect"),
         ("from: {path: a.csv, delimeter: x}, to: {path: b.csv}", "delimeter"),
         ("from: {connection: c, query: 'select ${RUN_DATE}'}, to: {path: b.csv}", ":RUN_DATE"),

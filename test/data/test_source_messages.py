@@ -32,7 +32,7 @@ workflow:
         jobs:
           - job: {id: inner, type: shell, script: 'grep -q a.csv "$TUTTI_EVENTS"', retry: {errors: 0}}
     - job: {id: file, type: shell, script: 'cat "$TUTTI_EVENTS"', retry: {errors: 0}}
-    - job: {id: command, type: shell, script: PROGRAM events -o json, retry: {errors: 0}}
+    - job: {id: command, type: shell, script: PROGRAM step events -o json, retry: {errors: 0}}
 """.replace("PROGRAM", str(BIN / "tutti"))
 
 
@@ -140,11 +140,9 @@ def test_an_sns_envelope_is_opened(node):
 
 
 def test_an_expression_reads_the_payload(node):
-    expressions = {"!files": "files", "!rows": "/export/rows", "!day": "day"}
-    job = {"id": "a", "type": "noop"} | {
-        key: f"params.getFromSignal('listed', '{name}')" for key, name in expressions.items()
-    }
-    job["!files<string_array>"], job["!rows<long>"] = job.pop("!files"), job.pop("!rows")
+    fields = {"!files<string_array>": "files", "!rows<long>": "/export/rows", "!day": "day"}
+    expressions = {key: f"params.getFromSignal('listed', '{name}')" for key, name in fields.items()}
+    job = {"id": "a", "type": "noop", "params": expressions}
     node.push(
         "workflow: "
         + json.dumps(
