@@ -39,7 +39,7 @@ lines process_lines() {
     {scope::node,
      text("python", &self::python, 4096,
           "Interpreter of Python steps that have no environment of their own. A plain name is "
-          "looked up in the step's PATH. With the default, Python workflows of edition 2 use the "
+          "looked up in the step's PATH. With the default, Python workflows use the "
           "virtual environment that the server was started in, if any.")},
     {scope::node, integer("warm-processes", &self::warm_processes, {0, process_slots_bounds.max},
                           "Maximum number of idle Python processes that are kept for warm starts. "

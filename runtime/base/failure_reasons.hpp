@@ -14,7 +14,6 @@ inline constexpr std::string_view connection_failed = "connection_failed";
 inline constexpr std::string_view step_timeout = "step_timeout";
 inline constexpr std::string_view run_timeout = "run_timeout";
 inline constexpr std::string_view wait_timeout = "wait_timeout";
-inline constexpr std::string_view previous_run_failed = "previous_run_failed";
 inline constexpr std::string_view job_lost = "job_lost";
 inline constexpr std::string_view start_failed = "start_failed";
 inline constexpr std::string_view invalid_command = "invalid_command";

@@ -7,6 +7,7 @@
 #include "runtime/dsl/mentions.hpp"
 #include "runtime/dsl/strict/lowering.hpp"
 #include "runtime/dsl/yaml_tree.hpp"
+#include "runtime/model/push_defaults.hpp"
 #include "runtime/model/step_types/strict_code.hpp"
 
 #include <algorithm>
@@ -33,7 +34,7 @@ public:
   model::workflow_create_request read(const node& document) {
     read_beside(document);
     if (const auto* version = root_.value.find(strict::version_key); version && !in_.exact)
-      in_.out.hint(warning_scope::all_files, version->key.at, path{where_, strict::version_key},
+      in_.out.hint(version->key.at, path{where_, strict::version_key},
                    "here this is an ordinary param, and the file is NOT in the strict format; "
                    "write it beside workflow, without indentation");
     json_members members{root_.value, std::nullopt, where_, in_};
@@ -169,8 +170,7 @@ private:
   model::run_strategy run_strategy() {
     if (!rule_ && concurrency_ > 1)
       report_ignored(*concurrency_entry_, where_,
-                     "this has no effect unless run_strategy is PARALLEL", in_,
-                     warning_scope::all_files);
+                     "this has no effect unless run_strategy is PARALLEL", in_);
     if (!rule_)
       return {};
     auto parallel = *rule_ == model::run_rule::parallel;
@@ -268,7 +268,7 @@ model::workflow_create_request read_document(node& document, reading& in) {
     const auto respelled = with_usual_spellings(*root, in);
     request = workflow_reader{respelled ? *respelled : *root, in}.read(document);
   }
-  apply_edition(in.defaults, request.workflow);
+  model::add_push_defaults(request.workflow, in.strict);
   if (in.strict)
     model::step_types::mark_strict_code(request.workflow.steps);
   return request;

@@ -1,7 +1,6 @@
 #pragma once
 
 #include "runtime/base/error.hpp"
-#include "runtime/dsl/warning_scope.hpp"
 #include "runtime/model/definition.hpp"
 
 #include <cstddef>
@@ -52,8 +51,8 @@ struct mistake {
   std::string message;
   std::string suggestion{}; ///< replaces the word at the position; may be empty
   std::string reason{};     ///< an `error_reason`; may be empty
-  /// Only of a warning.
-  warning_scope scope = warning_scope::edition_2;
+  /// A warning about a definition that may well be right, which fails no strict validation.
+  bool is_note = false;
 
   bool operator==(const mistake&) const = default;
 };

@@ -87,7 +87,7 @@ public:
     for (auto name : maps_of(x_.step.type))
       params_.mean_params(name);
     x_.step.params = std::move(params_).take();
-    if (in_.defaults.keeps_reference_types)
+    if (in_.strict)
       mark_typed_references(item_.value, x_.step.type, *x_.step.params);
     members.apply(x_.step);
     x_.own_transition = x_.own_transition || !x_.step.transition.successors.empty();
@@ -115,7 +115,7 @@ private:
     const auto* timeout = item_.value.find("timeout");
     if (timeout && x_.step.type == step_type::noop && waits_before_start(item_.value)
         && !item_.value.find("wait_timeout") && !in_.exact)
-      in_.out.hint(warning_scope::all_files, timeout->key.at, path{where_, "timeout"},
+      in_.out.hint(timeout->key.at, path{where_, "timeout"},
                    "the timeout starts after the wait; to limit the wait, write wait_timeout");
   }
 
@@ -182,7 +182,7 @@ private:
     const auto runs_no_process = x_.step.kind == step_kind::step && !hands_on && built_in
                                  && !is_process && !item_.value.find("sub_type");
     if (runs_no_process && !in_.strict && is_process_setting(item) && !in_.mentioned.contains(key))
-      in_.out.hint(warning_scope::all_files, item.key.at, path{where_, key},
+      in_.out.hint(item.key.at, path{where_, key},
                    "for this job type, this key is an ordinary param; it applies only to jobs that "
                    "run a process");
     else if (!isolates && (!hands_on || !is_process_word(key)))
@@ -322,7 +322,7 @@ private:
                        std::string{"beside "} + other
                          + (in_.strict ? " this is not allowed" : " this is an ordinary param")
                          + "; to combine both, nest two loops",
-                       in_, warning_scope::all_files);
+                       in_);
         return false;
       }
     loop_params_.replace(item.value, here);
@@ -395,13 +395,13 @@ private:
       }
     // Only a template has a version, and only the server knows the templates.
     const auto has_unchecked_version = version_ && !in_.find_template;
-    if (!found && (in_.defaults.checks_templates || has_unchecked_version)
+    if (!found && (in_.strict || has_unchecked_version)
         && model::reads_as_worker_type(*type))
       return finish_unknown_template(*type, here);
     if (!found && !version_ && model::reads_as_worker_type(*type)) {
       found = step_type::worker;
       if (!in_.find_template)
-        in_.out.hint(warning_scope::all_files, type_->at(), here,
+        in_.out.hint(type_->at(), here,
                      describe(type_->value)
                        + " is treated as a worker step type; only the server knows whether it is a "
                          "job template");
@@ -437,7 +437,7 @@ private:
 
   /// In Maestro, `type_version` only selects the step type.
   void take_template_version(step_type type, const path& where) {
-    if (type == step_type::template_ || in_.defaults.checks_templates)
+    if (type == step_type::template_ || in_.strict)
       x_.step.sub_type_version = version_;
     else if (version_.value_or("default") != "default" && !item_.value.find("sub_type_version"))
       in_.out.hint(type_->at(), where,

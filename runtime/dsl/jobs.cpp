@@ -179,29 +179,28 @@ std::optional<model::parsable_long> read_time(const entry& item, const path& whe
   if (model::has_reference(time) || !in_part)
     return time;
   if (const auto n = digits_at(*text, 0); n > 0 && text->substr(n) == "M")
-    out.hint(warning_scope::all_files, item.at(), where,
+    out.hint(item.at(), where,
              quoted(*text) + " is read as minutes; for months, use days, such as 30d");
   if (const auto whole = model::whole_duration_ms(*text))
     return *whole == *in_part ? time : model::parsable_long{model::duration_words(*whole)};
   const std::string advice = "seconds, or a string such as 90s, 5min, 1.5h, 1d2h";
   if (*in_part == 0)
-    out.hint(warning_scope::all_files, item.at(), where,
+    out.hint(item.at(), where,
              "found " + quoted(*text) + ", which is not a duration; write " + advice);
   else if (text->find_first_of("-,.:/") != std::string::npos)
     member.wrong("a duration: " + advice);
   else
-    out.hint(warning_scope::all_files, item.at(), where,
+    out.hint(item.at(), where,
              quoted(*text) + " is read as " + model::duration_words(*in_part) + "; write "
                + advice);
   return time;
 }
 
-void report_ignored(const entry& item, const path& where, std::string message, reading& in,
-                    warning_scope scope) {
+void report_ignored(const entry& item, const path& where, std::string message, reading& in) {
   if (in.strict)
     in.out.add(item.key.at, path{where, item.key.text}, std::move(message));
   else
-    in.out.hint(scope, item.key.at, path{where, item.key.text}, std::move(message));
+    in.out.hint(item.key.at, path{where, item.key.text}, std::move(message));
 }
 
 void hint_at_key(const entry& item, const path& where, std::optional<model::step_kind> kind,
@@ -211,16 +210,16 @@ void hint_at_key(const entry& item, const path& where, std::optional<model::step
   if (in.out.hints_full() || in.mentioned.contains(item.key.text))
     return;
   if (auto ignored = ignored_setting_text(item, kind); !ignored.empty())
-    in.out.hint(warning_scope::all_files, item.key.at, path{where, item.key.text},
+    in.out.hint(item.key.at, path{where, item.key.text},
                 std::move(ignored));
   else if (const auto advice = isolation_advice(item, kind); !advice.empty())
-    in.out.hint(warning_scope::all_files, item.key.at, path{where, item.key.text},
+    in.out.hint(item.key.at, path{where, item.key.text},
                 std::string{advice});
   else if (const auto range = priority_advice(item); !range.empty())
-    in.out.hint(warning_scope::all_files, item.key.at, path{where, item.key.text},
+    in.out.hint(item.key.at, path{where, item.key.text},
                 std::string{range});
   else if (auto text = near_key_text(item.key.text, kind); !text.empty())
-    in.out.hint(warning_scope::all_files, item.key.at, path{where, item.key.text}, std::move(text),
+    in.out.hint(item.key.at, path{where, item.key.text}, std::move(text),
                 std::string{misspelled_key(item.key.text, kind)});
 }
 

@@ -1,6 +1,5 @@
 #pragma once
 
-#include "runtime/dsl/edition.hpp"
 #include "runtime/dsl/transitions.hpp"
 
 #include <set>
@@ -25,7 +24,6 @@ struct reading {
   bool exact = false;
   /// The document is in the strict format, and `strict::lower_document` has checked its keys.
   bool strict = false;
-  edition defaults{}; ///< from the root key `tutti`
   /// If set, it gets the places of the shaped keys that were read as settings.
   std::set<place>* setting_keys = nullptr;
   /// The hooks of jobs, which become steps of the workflow after all others.
@@ -38,8 +36,7 @@ struct reading {
 model::workflow_create_request read_document(node& document, reading& in);
 
 /// Reports a key that has no effect: an error in the strict format, and otherwise a hint.
-void report_ignored(const entry& item, const path& where, std::string message, reading& in,
-                    warning_scope scope = warning_scope::edition_2);
+void report_ignored(const entry& item, const path& where, std::string message, reading& in);
 
 /// Members that stand in more than one kind.
 std::optional<std::vector<model::tag>> read_tags(const entry& item, const path& where, report& out);

@@ -156,9 +156,7 @@ bool json_members::take(const entry& item, param_collector& params) {
   if (!key || !key->fits(item.value) || names_no_template(item) || !applies_here(*key))
     return false;
   if (auto reason = reason_for_param(*key, item, map_, kind_.has_value(), in_); !reason.empty()) {
-    // Each new setting takes a name that existing files may use for a param.
-    const auto scope = key->is_strict_only ? warning_scope::edition_2 : warning_scope::all_files;
-    in_.out.hint(scope, item.key.at, path{where_, key->name}, std::move(reason));
+    in_.out.hint(item.key.at, path{where_, key->name}, std::move(reason));
     params.add(item, where_);
     return true;
   }
@@ -173,7 +171,7 @@ bool json_members::take(const entry& item, param_collector& params) {
     params.add(item, where_);
   if (param && is_unreadable(*key, item, map_, in_))
     in_.out.hint(
-      warning_scope::all_files, item.key.at, path{where_, key->name},
+      item.key.at, path{where_, key->name},
       "with this value the key is an ordinary param; as a setting, it takes a value such as "
         + std::string{key->example});
   else
@@ -207,7 +205,7 @@ bool json_members::take_strictly(const shaped_key& key, const entry& item,
 
 void json_members::note_setting(const shaped_key& key, const entry& item) {
   if (key.name == "on_late" && !in_.exact && map_.find("due") == nullptr)
-    in_.out.hint(warning_scope::all_files, item.key.at, path{where_, key.name},
+    in_.out.hint(item.key.at, path{where_, key.name},
                  R"(this hook runs only if the workflow has a deadline, such as due: "11:00")");
   if (key.home != member_home::params)
     taken_.emplace_back(&key, &item);

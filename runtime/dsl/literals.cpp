@@ -91,7 +91,7 @@ private:
       auto x = item(i);
       auto whole = x.kind == scalar_kind::decimal ? model::whole_part(x.number.text) : std::nullopt;
       if (whole && static_cast<double>(*whole) != model::to_double(x.number))
-        out_.hint(warning_scope::all_files, list_.items[i].at, path{where_, i},
+        out_.hint(list_.items[i].at, path{where_, i},
                   shortened(list_.items[i].text) + " is read as " + std::to_string(*whole)
                     + ", since the first item is an integer; write that item with a decimal point, "
                       "such as 1.0");

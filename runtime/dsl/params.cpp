@@ -255,7 +255,7 @@ void param_collector::replace(const node& map, const path& where) {
     if (!fresh.has(earlier.first))
       dropped += (dropped.empty() ? "" : ", ") + dsl::quoted(earlier.first);
   if (!dropped.empty())
-    out_.hint(warning_scope::all_files, map.at, where,
+    out_.hint(map.at, where,
               "this map replaces the params above it, which drops " + dropped
                 + "; move them into the map or below it");
   params_ = std::move(fresh.params_);

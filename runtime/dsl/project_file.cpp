@@ -6,15 +6,13 @@
 #include "runtime/dsl/project_alerts.hpp"
 #include "runtime/dsl/project_calendars.hpp"
 #include "runtime/dsl/template_reader.hpp"
-#include "runtime/dsl/yaml_text.hpp"
-#include "runtime/model/ids.hpp"
 #include "runtime/model/projects/project.hpp"
 
 #include <algorithm>
 #include <array>
 
-// Reads `tutti.yaml`, the file that names a project and holds what its workflows share: the
-// edition, environments, alerts and calendars. Unknown keys are errors, and all mistakes are
+// Reads `tutti.yaml`, the file that names a project and holds what its workflows share:
+// environments, alerts and calendars. Unknown keys are errors, and all mistakes are
 // reported together with their positions. Limits and roles are rejected here, because an
 // administrator sets them and a repository must not raise its own.
 //
@@ -23,17 +21,10 @@ namespace tutti::dsl {
 
 namespace {
 
-constexpr std::array<std::string_view, 11> project_file_keys{"name",
-                                                             "edition",
-                                                             "in_place",
-                                                             "exclude",
-                                                             "airflow",
-                                                             "alerts",
-                                                             "calendars",
-                                                             "source_url",
-                                                             "environments",
-                                                             "environment_connections",
-                                                             "environment_params"};
+constexpr std::array<std::string_view, 9> project_file_keys{
+  "name",       "in_place",     "exclude",
+  "airflow",    "alerts",       "calendars",
+  "source_url", "environments", "environment_connections"};
 
 std::vector<std::string> read_project_patterns(const entry& item, const path& here, report& out) {
   if (item.value.kind != node_kind::list)
@@ -49,21 +40,28 @@ std::vector<std::string> read_project_patterns(const entry& item, const path& he
   return patterns;
 }
 
-std::vector<std::string> read_project_params(const entry& item, const path& here, report& out) {
-  constexpr auto expected
-    = "expected a list of param names, such as [schema]; values belong under 'environments'";
-  if (item.value.kind != node_kind::list)
-    out.add(item.at(), here, expected);
-  std::vector<std::string> names;
-  names.reserve(item.value.items.size());
-  for (const auto& name : item.value.items) {
-    if (name.kind != node_kind::scalar || model::reference_id_flaw(name.text))
-      out.add(name.at, path{here, names.size()}, expected);
-    else if (std::ranges::count(names, name.text) > 0)
-      out.add(name.at, path{here, names.size()}, "this param is listed twice");
-    names.push_back(name.text);
+/// Rejects `environment_params`, and any `edition` but 2, which has no effect. A rollback or a
+/// promotion reads a stored file, which may have them.
+void read_retired_project_key(const entry& item, const path& here, bool is_stored,
+                              project_file& file, report& out) {
+  if (item.key.text == "edition") {
+    if (!is_stored && (item.value.text != "2" || item.value.literal_text))
+      out.add(item.at(), here,
+              "there are no editions; remove this key, and see UPGRADING.md for the defaults that "
+              "differ from edition 1");
+  } else if (is_stored) {
+    for (const auto& name : item.value.items)
+      file.required_params.push_back(name.text);
+  } else {
+    const auto name = item.value.items.empty() ? "schema" : item.value.items.front().text;
+    out.add(
+      item.key.at, here,
+      "replace this key with a class that sets each param, such as environments: {\"pr-*\": "
+      "{params: {"
+        + name
+        + ": \"test_{env_id}\"}}}; an environment that matches no class keeps its values from "
+          "'tutti env set'");
   }
-  return names;
 }
 
 /// Whether there is only white space, comments and document markers.
@@ -109,8 +107,6 @@ void read_project_key(const entry& item, const path& here, project_file& file, r
   const auto& key = item.key.text;
   if (key == "exclude")
     file.exclude = read_project_patterns(item, here, out);
-  else if (key == "edition")
-    file.defaults = read_edition(item, here, out).value_or(edition{});
   else if (key == "in_place" && (item.value.text == "true" || item.value.text == "false"))
     file.in_place = item.value.text == "true";
   else if (key == "in_place")
@@ -123,8 +119,6 @@ void read_project_key(const entry& item, const path& here, project_file& file, r
     file.airflow = read_project_patterns(item, here, out);
   else if (key == "environments")
     file.environments = read_environment_classes(item, here, out);
-  else if (key == "environment_params")
-    file.environment_params = read_project_params(item, here, out);
   else if (std::ranges::count(project_file_keys, key) > 0)
     read_project_string(item, here, file, out);
   else if (key == "weight" || key == "roles" || key.starts_with("max_"))
@@ -137,7 +131,7 @@ void read_project_key(const entry& item, const path& here, project_file& file, r
 
 } // namespace
 
-result<project_file> read_project_file(std::string_view text) {
+result<project_file> read_project_file(std::string_view text, bool is_stored) {
   if (is_blank_project_file(text)) {
     report out;
     out.add({}, "the project file is empty; add the line 'project: {name: NAME}'");
@@ -149,53 +143,17 @@ result<project_file> read_project_file(std::string_view text) {
     if (!root.value.find("name"))
       out.add(root.key.at, where, "the key \"name\" is required");
     for (const auto& item : root.value.entries)
-      if (item.named())
+      if (item.key.text == "edition" || item.key.text == "environment_params")
+        read_retired_project_key(item, path{where, item.key.text}, is_stored, file, out);
+      else if (item.named())
         read_project_key(item, path{where, item.key.text}, file, out);
   });
   TUTTI_TRY(valid);
   if (!file.environments.empty())
     for (const auto& param : file.environments.front().params)
-      if (std::ranges::count(file.environment_params, param.first) == 0)
-        file.environment_params.push_back(param.first);
+      if (std::ranges::count(file.required_params, param.first) == 0)
+        file.required_params.push_back(param.first);
   return file;
-}
-
-result<std::string> with_latest_edition(std::string_view text) {
-  TUTTI_TRY(read_project_file(text));
-  std::optional<place> name;
-  TUTTI_TRY(read_document(text, "project", [&](const entry& root, report&) {
-    if (root.value.find("edition") == nullptr)
-      name = root.value.find("name")->key.at;
-  }));
-  if (!name)
-    return std::string{text};
-  const yaml_text source{text};
-  const auto setting = "edition: " + std::to_string(editions.size());
-  const auto next_line = (text.find("\r\n") == std::string_view::npos ? "\n" : "\r\n")
-                         + std::string(name->column - 1, ' ');
-  // One separator is valid in a block map, and the other in a flow map.
-  for (const auto& separator : {next_line, std::string{", "}})
-    if (auto edited = std::string{source.text()}.insert(source.offset_of(*name),
-                                                        setting + separator);
-        read_project_file(edited))
-      return edited;
-  return bad_request("cannot edit this layout; add '" + setting + "' below 'project:'");
-}
-
-std::string without_in_place(std::string_view text) {
-  std::string edited{text};
-  (void)read_document(text, "project", [&](const entry& root, report&) {
-    const auto* setting = root.value.find("in_place");
-    if (setting == nullptr)
-      return;
-    const yaml_text source{text};
-    edited = source.text();
-    const auto start = source.offset_of(setting->key.at);
-    const auto end = std::min(edited.find_first_of(",}\r\n", start), edited.size());
-    const auto size = end - start + (edited[end] == ',' ? 1 : 0);
-    edited.replace(start, size, size, ' ');
-  });
-  return read_project_file(text) && read_project_file(edited) ? edited : std::string{text};
 }
 
 result<std::string_view> document_kind_in(std::string_view text) {

@@ -1,7 +1,6 @@
 #pragma once
 
 #include "runtime/base/error.hpp"
-#include "runtime/dsl/edition.hpp"
 #include "runtime/model/definition.hpp"
 #include "runtime/model/environments/classes.hpp"
 
@@ -23,24 +22,16 @@ struct project_file {
   /// The directory with the connections of environments, ending in a slash; may be empty.
   std::string environment_connections{};
   std::vector<model::environment_class> environments{};
-  /// The params whose defaults no environment may use, including those that the classes set.
-  std::vector<std::string> environment_params{};
-  edition defaults{};
-  bool in_place = false; ///< only for the local server of `tutti dev` and `tutti run FILE`
+  /// The params whose defaults no environment may use: those that the classes set.
+  std::vector<std::string> required_params{};
+  bool in_place = true; ///< only for the local server of `tutti dev` and `tutti run FILE`
   std::vector<model::step> alerts{}; ///< hooks for all its workflows
   std::vector<model::business_calendar> calendars{};
 };
 
-/// Fails like `read_workflow`, with all mistakes and their positions.
-result<project_file> read_project_file(std::string_view text);
-
-/// The project file with the latest edition, and its layout and comments. Unchanged if it declares
-/// an edition.
-result<std::string> with_latest_edition(std::string_view text);
-
-/// The project file with spaces in place of the key `in_place`, which no server needs, and which
-/// those before 0.6.0 reject.
-std::string without_in_place(std::string_view text);
+/// Fails like `read_workflow`, with all mistakes and their positions. A file that `is_stored`
+/// in a deployment may have the keys of the release that accepted it.
+result<project_file> read_project_file(std::string_view text, bool is_stored = false);
 
 /// What a YAML or JSON document defines, going by its root keys: `workflow`, `template`, `source`,
 /// `signal`, `connection`, `sink` or `project`. Empty for any other document. Fails on bad syntax.

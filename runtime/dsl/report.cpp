@@ -85,17 +85,9 @@ void report::add_unknown(place at, const path& where, const std::string& message
 
 void report::hint(place at, const path& where, std::string message, std::string suggestion,
                   std::string_view reason) {
-  if (hints_full())
-    return;
-  hint(warning_scope::edition_2, at, where, std::move(message), std::move(suggestion));
-  hints_.back().reason = reason;
-}
-
-void report::hint(warning_scope scope, place at, const path& where, std::string message,
-                  std::string suggestion) {
   if (!hints_full())
-    hints_.push_back(
-      {at.line, at.column, where.text(), std::move(message), std::move(suggestion), {}, scope});
+    hints_.push_back({at.line, at.column, where.text(), std::move(message), std::move(suggestion),
+                      std::string{reason}});
 }
 
 std::vector<mistake> report::hints() const {

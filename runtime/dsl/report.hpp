@@ -60,10 +60,6 @@ public:
   void hint(place at, const path& where, std::string message, std::string suggestion = {},
             std::string_view reason = {});
 
-  /// The same for a warning that an earlier release had.
-  void hint(warning_scope scope, place at, const path& where, std::string message,
-            std::string suggestion = {});
-
   bool hints_full() const { return hints_.size() >= hint_limit; }
 
   /// In the order of their places.

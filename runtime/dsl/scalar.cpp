@@ -197,7 +197,7 @@ bool hint_at_spelling(const node& x, const path& where, report& out) {
   if (model::equal_any_case(read, x.text))
     return false;
   const auto octal = integer_base(x.text) == 8;
-  out.hint(warning_scope::all_files, x.at, where,
+  out.hint(x.at, where,
            shortened(x.text) + " is read as " + read
              + (octal ? ", because a leading zero means an octal number" : "")
              + "; for a string, put it in quotes: " + quoted(x.text),

@@ -78,7 +78,7 @@ void read_interval_start(boost::json::object& trigger, const node& x, const path
     member_reader{*start, path{where, "start"}, ctx.in.out}.wrong(expected_schedule_date);
   else if (start->value.text.find(" 12:") != std::string::npos)
     ctx.in.out.hint(
-      warning_scope::all_files, start->at(), path{where, "start"},
+      start->at(), path{where, "start"},
       "in this form the hour 12 is midnight, as in Maestro; write it like 2026-12-24 12:00");
 }
 

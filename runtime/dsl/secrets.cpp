@@ -99,7 +99,7 @@ std::optional<entry> gather_secrets(const entry& job, const model::step_types::d
 bool hint_at_secret(const entry& param, const path& where, report& out) {
   if (param.key.text != "secret" && !is_secret_reference(param))
     return false;
-  out.hint(warning_scope::all_files, param.key.at, path{where, param.key.text},
+  out.hint(param.key.at, path{where, param.key.text},
            "this is an ordinary param; to pass a stored secret to a job, write secrets: {NAME: "
            "{secret: db/password}}");
   return true;

@@ -92,7 +92,7 @@ std::string usual_cron_text(const node& written, const path& where, const readin
     return text;
   auto usual = cron::with_crontab_spellings(text);
   if (usual.has_misleading_step)
-    in.out.hint(warning_scope::strict_format, written.at, where,
+    in.out.hint(written.at, where,
                 "as in cron, a step that is larger than its field leaves only the first value, so "
                 "this means "
                   + quoted(usual.text)
@@ -179,12 +179,12 @@ void warn_about_unused_zones(const node& triggers, const path& where, const form
     if ((!item.find("every") && !item.find("interval")) || item.find("start") || item.find("end"))
       unused = nullptr;
     else if (const auto* own = item.find("timezone"); own && own->value.text != "UTC")
-      ctx.in.out.hint(warning_scope::strict_format, own->at(), where, text);
+      ctx.in.out.hint(own->at(), where, text);
     else
       has_interval = true;
   }
   if (has_interval && unused && unused->value.text != "UTC")
-    ctx.in.out.hint(warning_scope::strict_format, unused->at(), where, text);
+    ctx.in.out.hint(unused->at(), where, text);
 }
 
 // -- retry ----------------------------------------------------------------------------------------
@@ -208,7 +208,7 @@ json::value seconds_member(const entry& item, const path& where, report& out) {
     return time_member(item, where, out);
   const auto seconds = *ms / 1000 + (*ms % 1000 == 0 ? 0 : 1);
   if (*ms % 1000 != 0)
-    out.hint(warning_scope::strict_format, item.at(), where,
+    out.hint(item.at(), where,
              "a retry delay is whole seconds, so " + shortened(item.value.text)
                + " is rounded up to " + std::to_string(seconds) + "s");
   return seconds;

@@ -133,7 +133,7 @@ private:
       return;
     constexpr std::size_t listed_max = 10;
     auto known = std::span{ids_->list};
-    out_.hint(warning_scope::all_files, at.at, path{where_, at.index},
+    out_.hint(at.at, path{where_, at.index},
               "unknown job " + quoted(target) + " at this level, expected one of "
                 + listed(known.first(std::min(known.size(), listed_max)))
                 + (known.size() > listed_max ? ", ..." : "") + hint_for(target, known),
@@ -197,7 +197,7 @@ void apply_dag_map(const node& map, std::vector<job>& jobs, const path& where,
       jobs[found->second].step.transition.successors = std::move(successors);
     else if (found != index_of.end()
              && successors != jobs[found->second].step.transition.successors)
-      out.hint(warning_scope::all_files, item.key.at, here,
+      out.hint(item.key.at, here,
                "this entry has no effect, because the job has its own \"transition\"");
   }
 }

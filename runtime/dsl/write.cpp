@@ -6,6 +6,7 @@
 #include "runtime/model/definition_fields/table.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/loop_rows.hpp"
+#include "runtime/model/push_defaults.hpp"
 
 #include <boost/json/value.hpp>
 
@@ -267,12 +268,16 @@ std::string json_form_text(const json::object& whole) {
 
 result<std::string> write_checked(const model::workflow_create_request& x) {
   const auto whole = model::to_json(x);
+  // A stored version may lack a default that a push adds today.
+  auto pushed = x;
+  model::add_push_defaults(pushed.workflow, false);
+  const auto expected = model::to_json(pushed);
   error why{ec::bad_request, "the definition cannot be written as YAML"};
   const auto reads_back = [&](const std::string& yaml) {
     const auto back = read_workflow(yaml);
     if (!back && why.details.empty())
       why.details = back.error().details;
-    return back && model::to_json(*back) == whole;
+    return back && model::to_json(*back) == expected;
   };
   for (const auto exact : {false, true})
     if (auto yaml = workflow_writer{exact}.write(x, whole.get_object()); reads_back(yaml))

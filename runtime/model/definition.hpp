@@ -250,10 +250,9 @@ struct step {
   /// With a template in Maestro's form: an undeclared argument or a missing template is an error,
   /// not a warning. Protocol 6.
   std::optional<bool> strict_template{};
-  /// An output that cannot be stored or read is an error, not a warning. Protocol 6.
+  /// Read only by members of protocol 7, as is `waits_for_past`; see push_defaults.cpp.
   std::optional<bool> strict_outputs{};
   std::optional<std::vector<step_limit>> limits{};
-  /// With `depends_on_past`: the step waits for a repair instead of failing. Protocol 6.
   std::optional<bool> waits_for_past{};
   /// With `depends_on_past`: the previous run that exists decides alone, and must also have
   /// completed or left out these steps. Protocol 6.

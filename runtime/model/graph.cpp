@@ -213,8 +213,8 @@ flaw past_flaw(const step& x, const std::vector<step>& steps, bool in_loop) {
     return flaw{"[workflow step definitions] step [" + x.id + "] " + text};
   };
   if (x.depends_on_past != true)
-    return x.waits_for_past || x.past_steps
-             ? failure("has waits_for_past or past_steps, so it needs depends_on_past")
+    return x.past_steps
+             ? failure("has past_steps, so it needs depends_on_past")
              : std::nullopt;
   if (in_loop || x.runs_on)
     return failure("cannot have depends_on_past, because it is a hook or inside a loop; for a "

@@ -17,8 +17,8 @@
 // Makes the steps of an environment use its values, such as a staging schema, in place of
 // production's (decision 75). It works in two stages.
 //
-// Before evaluation, a default with the name of one of the environment's params is replaced, and in
-// a strict environment also a constant param or argument of a step. A value that a start has set
+// Before evaluation, a default with the name of one of the environment's params is replaced, and
+// so is a constant param or argument of a step. A value that a start has set
 // stays. After evaluation, `check_environment_use` examines what the step still has under such a
 // name. A computed value cannot be replaced, because `${schema}_audit` is not the schema itself, so
 // it must contain the environment's value. Otherwise the step fails before it can write to
@@ -294,7 +294,7 @@ status apply_environment(model::param_map& merged, const step_inputs& in) {
   const auto* environment = in.instance.environment;
   if (environment == nullptr)
     return unit{};
-  const auto replaces_constants = environment->is_strict && !environment->is_in_call;
+  const auto replaces_constants = !environment->is_in_call;
   for (const auto& [name, json] : environment->params) {
     auto* param = merged.find(name);
     // A template's param is a default only if the workflow has no param of that name. Otherwise the

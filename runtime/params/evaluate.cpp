@@ -190,7 +190,7 @@ result<param_map> merge_workflow_params(const workflow_inputs& in) {
       out = workflow_default_layers(in.overrides.workflow);
     out.add(in.definition, {param_source::definition, false, false});
     // The operator's defaults are production's too.
-    if (const auto* values = in.instance.environment; out.good && values && values->is_strict)
+    if (const auto* values = in.instance.environment; out.good && values)
       out.good = replace_defaults(out.out, *values);
     if (mentioned && inherits_defaults(in.instance)) {
       const auto above = settled_defaults(in.instance);
@@ -297,7 +297,7 @@ result<param_map> evaluate_step_params(const step_inputs& in, std::int64_t now) 
   auto good = evaluation{*out, around}.evaluate_all();
   if (good)
     good = check_step_size(*out, "step", in.step.step_id, in.size_max);
-  if (good && in.instance.environment && in.instance.environment->is_strict)
+  if (good)
     good = check_environment_use(*out, in);
   if (!good)
     return good.error();

@@ -16,17 +16,16 @@
 // triggers that listen to them, and unused objects are retired last. Among workflows, a subworkflow
 // comes before its callers.
 //
-// Within a stage, writes are ordered by *rank*, and each rank gets its own batches. A *pin* binds a
-// subworkflow step to the version of its child that this deployment writes or keeps. To *retire* an
+// Within a stage, writes are ordered by *rank*, and each rank gets its own batches. To *retire* an
 // object is to deactivate or remove it because the project no longer has it. `settings.number` is
-// the number of the deployment, and is 0 while the cluster is older than protocol 6.
+// the number of the deployment, or 0 for batches that are not published, as old stored ones.
 namespace tutti::engine {
 
 namespace {
 
 constexpr std::size_t deployment_batch_writes_max = 256;
 constexpr std::size_t deployment_batch_bytes = std::size_t{768} << 10U;
-/// Longer chains of calls are written in any order, unless they have pins.
+/// Longer chains of calls are written in any order.
 constexpr int ordered_call_depth_max = 16;
 
 enum class deployment_stage : std::uint8_t {
@@ -61,15 +60,12 @@ public:
     : settings_(settings),
       author_(settings.author),
       now_(settings.now) {
-    for (const auto& object : objects) {
+    for (const auto& object : objects)
       if (object.kind == object_kind::workflow)
         workflows_[object.name].object = &object;
-      for (const auto& pin : object.pins)
-        pinned_.insert(pin.second);
-    }
-    /// Notes which workflows a workflow calls. Call it for all of them before `add_definition`.
   }
 
+  /// Notes which workflows a workflow calls. Call it for all of them before `add_definition`.
   status read_calls(const project_object& object) {
     const auto push = TUTTI_TRY(std::get<packed_push>(object.definition).unpack());
     for (const auto& used : uses_of(push.request.workflow))
@@ -162,11 +158,10 @@ private:
   };
 
   template <class Request>
-  deployment_write& add(deployment_stage stage, const entity_id& to, Request request,
-                        int rank = 0) {
+  void add(deployment_stage stage, const entity_id& to, Request request, int rank = 0) {
     auto bytes = encode_envelope({to, make_message(std::move(request))});
     bytes.shrink_to_fit();
-    return stages_[{stage, rank}].emplace_back(
+    stages_[{stage, rank}].push_back(
       deployment_write{.to = to, .request = std::move(bytes), .number = settings_.number});
   }
 
@@ -192,26 +187,11 @@ private:
   static void write(const project_object& /*object*/, const auto& /*other*/) {}
 
   void write(const project_object& object, push_definition push) {
-    auto rank = rank_of(object.name, 0);
-    // The version of a child that is written too is not known yet, so its pin stays open until
-    // then.
-    ordered_map<std::string> open_pins;
-    for (const auto& [step_id, child_id] : object.pins) {
-      const auto& child = *workflows_.at(child_id).object;
-      rank = std::max(rank, rank_of(child_id, 0) + 1);
-      if (child.is_written())
-        open_pins.set(step_id, child_id);
-      else
-        pin_subworkflow(push.request.workflow.steps, step_id, child.deployed_version);
-    }
-    workflows_.at(object.name).rank = rank;
+    const auto rank = rank_of(object.name, 0);
     if (push.request.workflow.signal_triggers)
       add(deployment_stage::subscriptions, triggers_entity(object.name), await_triggers{});
     push.author.name = author_;
-    auto& added = add(deployment_stage::workflows, workflow_entity(object.name), std::move(push),
-                      rank);
-    added.pins = std::move(open_pins);
-    added.is_pinned = pinned_.contains(object.name);
+    add(deployment_stage::workflows, workflow_entity(object.name), std::move(push), rank);
   }
 
   void write(const project_object& /*object*/, model::job_template value) {
@@ -259,7 +239,6 @@ private:
   const std::string& author_;
   time_ms now_;
   std::map<std::string, ranked_workflow> workflows_;
-  std::set<std::string> pinned_;
   std::map<std::pair<deployment_stage, int>, std::vector<deployment_write>> stages_;
 };
 
@@ -275,7 +254,7 @@ bool has_writes(const std::vector<project_object>& objects, queue_action queued)
 result<std::vector<deployment_batch>> deployment_batches(std::vector<project_object> objects,
                                                          const batch_settings& settings) {
   invariant(settings.number != 0 || settings.queued == queue_action::keep,
-            "queued runs change only with protocol 6");
+            "only a published deployment changes queued runs");
   deployment_writes writes{objects, settings};
   for (const auto& object : objects)
     if (object.kind == object_kind::workflow && object.is_written())

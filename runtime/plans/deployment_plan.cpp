@@ -15,19 +15,16 @@
 #include <fmt/format.h>
 
 #include <array>
-#include <map>
 
 // Decides for each object in a project's files whether a deployment creates it, updates it, or
 // leaves it unchanged, so that deploying the same files again writes nothing. A workflow is
-// compared by a digest that its last deployment has stored. The digest includes those of its pinned
-// subworkflows, so a changed child gives its caller a new version too. Other objects are compared
-// by content, without the fields that the server sets.
+// compared by a digest that its last deployment has stored. Other objects are compared by
+// content, without the fields that the server sets.
 //
 // A workflow or source of another owner is rejected instead of taken over, and is never retired.
 //
-// A *pinned* subworkflow is called in exactly the version that this deployment writes or keeps. A
-// workflow's *mark* (`workflow_state::deployed`) has the version and digest of its last deployment.
-// To *retire* an object is to take it out of service because its file is gone.
+// A workflow's *mark* (`workflow_state::deployed`) has the version and digest of its last
+// deployment. To *retire* an object is to take it out of service because its file is gone.
 namespace tutti::engine {
 
 namespace {
@@ -104,7 +101,7 @@ public:
       target_(target),
       owner_(model::project_owner(target.full_name())) {}
 
-  status compare_workflow(project_object& object) {
+  status compare_workflow(project_object& object) const {
     const auto row = TUTTI_TRY(read_row<workflow_state>(from_.of(workflow_entity(object.name)),
                                                         rows::workflow(object.name)));
     const auto state = row.value_or(workflow_state{});
@@ -122,16 +119,15 @@ public:
       object.refusal = push.error();
       return unit{};
     }
-    const auto has_new_child = set_digest(object, *push);
+    packed.deployed.mark.digest = digest_of(*push);
     if (state.latest_version == 0)
       return unit{};
     check_owner(object, "workflow", owner);
     // Someone has pushed a version since the last deployment.
     const auto is_overwritten = mark && mark->version != state.latest_version;
-    if (mark && !mark->is_retired && !is_overwritten && !has_new_child
+    if (mark && !mark->is_retired && !is_overwritten
         && mark->digest == packed.deployed.mark.digest) {
       object.action = object_action::unchanged;
-      object.deployed_version = mark->version;
       return unit{};
     }
     object.action = object_action::update;
@@ -161,9 +157,7 @@ public:
   }
 
 private:
-  /// Computes the digest of a workflow's content. Returns whether a pinned subworkflow gets a new
-  /// version.
-  bool set_digest(project_object& object, push_definition& push) {
+  static std::string digest_of(push_definition& push) {
     push.request.git_info.reset();
     // The digest is over JSON, which, unlike the stored form, stays the same when a release adds a
     // field. An upgrade therefore does not make every workflow look changed.
@@ -171,21 +165,7 @@ private:
                                push.deployed->mark.path, push.source ? push.source->text : "");
     if (const auto& environment = push.request.workflow.environment)
       content += model::encode(*environment);
-    auto has_new_child = false;
-    for (const auto& [step_id, child_id] : object.pins) {
-      const auto child = workflows_.find(child_id);
-      if (child == workflows_.end()) {
-        object.refusal = bad_request(fmt::format("step [{}] is pinned to workflow [{}], which must "
-                                                 "be valid and come earlier in the manifest",
-                                                 step_id, child_id));
-        continue;
-      }
-      content += std::get<packed_push>(child->second->definition).deployed.mark.digest;
-      has_new_child = has_new_child || child->second->is_written();
-    }
-    std::get<packed_push>(object.definition).deployed.mark.digest = md5_hex(content);
-    workflows_.emplace(object.name, &object);
-    return has_new_child;
+    return md5_hex(content);
   }
 
   void check_owner(project_object& object, std::string_view kind, const std::string& owner) const {
@@ -199,7 +179,6 @@ private:
   const shard_reader& from_;
   const deployment_target& target_;
   std::string owner_;
-  std::map<std::string, const project_object*> workflows_;
 };
 
 } // namespace

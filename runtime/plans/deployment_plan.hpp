@@ -63,13 +63,9 @@ struct project_object {
   /// what becomes of an object whose file is gone.
   object_action action = object_action::create;
   object_definition definition{};
-  /// By step ID, the workflow that the step calls in exactly the version of this deployment. That
-  /// workflow comes earlier in the list.
-  ordered_map<std::string> pins{};
   std::vector<std::string> aliases{}; ///< the new ones of a workflow
   // The comparison sets the rest.
-  object_definition present{};       ///< not for workflows
-  std::int64_t deployed_version = 0; ///< of an unchanged workflow
+  object_definition present{}; ///< not for workflows
   std::vector<std::string> warnings{};
   std::optional<error> refusal{};
   std::vector<run_generation> outdated_runs{}; ///< for `batch_settings::queued`
@@ -86,7 +82,7 @@ status compare_objects(const shard_reader& from, const deployment_target& target
 
 struct batch_settings {
   deployment_target target{};
-  std::int64_t number = 0; ///< 0 before protocol 6, which then gets no new message
+  std::int64_t number = 0; ///< 0: the batches do not publish the deployment
   shard_no shards = 1;
   std::string author{};
   time_ms now = 0;

@@ -104,7 +104,7 @@ class Service:
         token="",
         patience_ms=PATIENCE * 1000,
         requests_max=1024,
-        edition=1,
+        edition=2,
         **handlers,
     ):
         self.process = subprocess.Popen(

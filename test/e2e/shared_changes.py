@@ -159,7 +159,7 @@ class Teams:
 
     def __init__(self, node: Node, dice: random.Random) -> None:
         self.node = node
-        self.producer, self.consumer = (Project(node, settings="edition: 2") for _ in range(2))
+        self.producer, self.consumer = (Project(node) for _ in range(2))
         self.signal = f"{self.producer.name}/orders"
         regions = dice.choice([["eu"], ["eu", "us"]])
         self.shared = Shared(

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from yaml_format import maestro_format
 
 NOOP = "jobs: [job: {id: a, type: noop}]"
 ARTICLE = """
@@ -34,6 +35,7 @@ def test_a_loop_over_the_dates_of_an_earlier_job_needs_no_type_and_no_dag(node, 
     assert sorted((tmp_path / "log").read_text().split()) == ["20210227", "20210228", "20210301"]
 
 
+@maestro_format()
 def test_an_age_without_a_unit_is_accepted_with_a_hint(node):
     assert (
         "means 30 seconds"
@@ -56,6 +58,7 @@ def test_an_age_without_a_unit_is_accepted_with_a_hint(node):
         ("days", "{days: 365}", {"days": 365}, "365d"),
     ],
 )
+@maestro_format()
 def test_a_script_gets_a_param_named_retention(node, tmp_path, name, value, param, max_age):
     job = f"jobs: [job: {{id: a, type: shell, script: 'cp $$TUTTI_PARAMS {tmp_path}/params'}}]"
     node.run(document(name, f"retention: {value}, {job}"))
@@ -97,7 +100,7 @@ def test_a_definition_that_is_too_large_is_rejected_with_the_cause(node, command
         "workflow": {"id": "large", "description": "x" * 300_000, "steps": []},
     }
     for path in (
-        node.file(document("large", f"data: {'x' * 300_000}, {NOOP}")),
+        node.file(document("large", f"params: {{data: {'x' * 300_000}}}, {NOOP}")),
         node.file(json.dumps(as_json), "large.json"),
     ):
         assert "larger than 262144 bytes" in node.tutti(*command, path, code=4).stderr

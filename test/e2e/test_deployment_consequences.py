@@ -72,33 +72,26 @@ def log(project, name, instance=1):
 
 @pytest.fixture
 def project(node):
-    return Project(node, settings="edition: 2")
+    return Project(node)
 
 
-@pytest.mark.parametrize(
-    ("of_project", "of_file", "region"), [(2, 1, "us"), (1, 2, "us"), (1, 1, "eu")]
-)
-def test_a_waiting_run_is_not_surprised_by_a_renamed_argument(node, of_project, of_file, region):
-    project = Project(node, settings=f"edition: {of_project}")
-
+def test_a_waiting_run_is_not_surprised_by_a_renamed_argument(node, project):
     def files(name):
         parent = flow(
             "nightly", job=call("PROJECT.load", f"{name}: us").replace("job_params", "params")
         )
         return {
             "load": flow("load", f"{name}: eu", echo(f"${name}")),
-            "nightly": f"# A comment\ntutti: {of_file}\n{parent}",
+            "nightly": f"tutti: 2\n{parent}",
         }
 
     project.deploy(files("region"))
     queue(project, "nightly")
     assert kinds(project.deploy(files("market"))) == ["UNFINISHED_RUNS"]
     assert resume(project, "nightly") == "SUCCEEDED"
-    assert log(project, "load") == region
-    assert (
-        "[region] is not declared"
-        in node.tutti("get", f"{project.name}.nightly", 1, "-o", "text").stdout
-    ) == (region == "eu")
+    assert log(project, "load") == "us"
+    shown = node.tutti("get", f"{project.name}.nightly", 1, "-o", "text").stdout
+    assert "[region] is not declared" not in shown
 
 
 def test_a_run_keeps_a_changed_and_then_retired_template(project):
@@ -111,10 +104,8 @@ def test_a_run_keeps_a_changed_and_then_retired_template(project):
     assert [log(project, "a", instance) for instance in (1, 2)] == ["one", "two"]
 
 
-@pytest.mark.parametrize("edition", [1, 2])
 @pytest.mark.parametrize("action", ["move", "stop"])
-def test_a_rollback_lists_queued_runs_and_can_then_change_them(node, edition, action):
-    project = Project(node, settings=f"edition: {edition}")
+def test_a_rollback_lists_queued_runs_and_can_then_change_them(node, project, action):
     for word in ("good", "bad"):
         project.deploy(
             {
@@ -190,8 +181,6 @@ def test_breaking_another_team_needs_a_flag(project, file, changed, keys, job):
     project.act("rollback")
     assert project.reason("/actions/rollback") == "breaking_deployment"
     project.node.tutti("deployment", "rollback", project.name, "--dry-run", code=4)
-    project.settings = ""
-    assert kinds(project.deploy(files, prune=True)) == ["BROKEN_DEPENDENT"]
 
 
 def test_a_plan_names_the_follower_of_a_workflow_that_it_retires(project):
@@ -210,18 +199,17 @@ def test_a_plan_names_the_consumer_of_a_signal_that_loses_its_last_producer(proj
     assert kinds(project.deploy(consumer, prune=True)) == ["AFFECTED_DEPENDENT"]
 
 
-@pytest.mark.parametrize(("edition", "code"), [(1, 0), (2, 4)])
-def test_misspelled_names_fail_a_strict_validation_of_edition_2(node, tmp_path, edition, code):
+def test_misspelled_names_fail_a_strict_validation(node, tmp_path):
     name = Project(node).name
-    (tmp_path / "tutti.yaml").write_text(f"project: {{name: {name}, edition: {edition}}}")
-    text = f"tutti: {edition}\n" + flow(
+    (tmp_path / "tutti.yaml").write_text(f"project: {{name: {name}}}")
+    text = "tutti: 2\n" + flow(
         "a",
         "dag: sequential",
         f"{query('PROJECT/dbb')}, subworkflow: {{id: b, workflow_id: PROJECT.absent}}",
     )
     (tmp_path / "a.yaml").write_text(text.replace("PROJECT", name))
     assert kinds(json.loads(node.tutti("push", tmp_path).stdout)) == ["DANGLING_NAME"] * 2
-    output = node.tutti("validate", "--strict", "--remote", tmp_path, code=code).stdout
+    output = node.tutti("validate", "--strict", "--remote", tmp_path, code=4).stdout
     assert f"{name}/dbb" in output
     assert f"{name}.absent" in output
 

@@ -130,8 +130,11 @@ def test_an_environment_equals_production_with_the_value_replaced_in_all_files(
 
 
 def test_a_template_gets_the_value_of_an_environment_without_a_class(project):
-    project.declare(environment_params=["schema"])
-    project.write({"t.yaml": TEMPLATE, "w.yaml": flow("type: NAME.publish", "")})
+    project.declare({"staging": VALUES})
+    constant = flow("type: shell, script: echo $schema, params: {schema: live}", name="constant")
+    project.write(
+        {"t.yaml": TEMPLATE, "w.yaml": flow("type: NAME.publish", ""), "c.yaml": constant}
+    )
     project.tutti("push .")
     project.tutti("env set NAME@pr-1 -p schema=pr_1")
     project.tutti("push . --env pr-1")
@@ -139,7 +142,8 @@ def test_a_template_gets_the_value_of_an_environment_without_a_class(project):
         "pr_1",
         "live",
     ]
-    assert "production's value of schema" in project.tutti("run w.yaml").stderr
+    assert project.output("run NAME.constant --env pr-1") == "pr_1"
+    assert "has no value for [schema]" in project.tutti("run w.yaml", code=4).stderr
 
 
 def test_a_branch_gains_nothing_by_editing_the_project_file(project):
@@ -217,7 +221,8 @@ def test_one_secret_serves_all_environments_of_a_pattern(project):
         f"{project.name}/key"
     ]
     assert (
-        "applies only to secrets" in project.tutti("pause NAME.w --env NAME@pr-*", code=None).stderr
+        "applies only to secrets"
+        in project.tutti("workflow pause NAME.w --env NAME@pr-*", code=None).stderr
     )
     project.tutti("secret delete NAME/key --env NAME@pr-*")
     assert project.output("run NAME.w --env pr-2").startswith("of-NAME@*")
@@ -305,17 +310,18 @@ def test_a_python_trial_does_not_take_the_target_of_production(project):
             "TUTTI_TOKEN": project.node.admin_token,
             "PYTHONPATH": f"{ROOT}/sdk/python/src",
         }
-        return subprocess.run(
+        done = subprocess.run(
             [sys.executable, *arguments],
             cwd=project.path,
             env=os.environ | variables,
             capture_output=True,
             text=True,
-            check=True,
+            check=False,
         )
+        assert done.returncode == 0, done.stderr
+        return done
 
-    project.declare(edition=2)
-    project.write({"other.yaml": flow(name="other")})
+    project.write({"other.yaml": flow(name="other"), ".tuttiignore": "!other.yaml"})
     project.tutti("push .")
     project.write({"w.py": PYTHON.replace('" + "', "")})
     trial = python("-m", "tutti", "run", "w.py")
@@ -366,12 +372,11 @@ def test_a_trial_in_a_project_runs_in_a_personal_environment(project):
     )
     trial = stored["workflow_definition"]["workflow"]["id"]
     editor.ok("POST", f"/workflows/{trial}/versions/1/actions/start", MANUAL)
-    project.tutti(f"watch {trial} 1")
+    project.tutti(f"run watch {trial} 1")
     assert project.tutti(f"logs {trial} 1 a").stdout.startswith("trial_bo_li_")
 
 
 def test_a_file_can_be_tried_before_its_callers_are_updated(project):
-    project.declare(edition=2)
     project.write(
         {
             "a.yaml": "tutti: 2\nworkflow: {id: NAME.a, jobs: [subworkflow: {id: a, workflow_id: NAME.w, params: {old: x}}]}"

@@ -8,7 +8,6 @@ import random
 import signal
 
 import pytest
-from driver_harness import call_of
 from harness import eventually
 from login_harness import LoginNode
 from manifest_harness import Project, actions, flow
@@ -405,7 +404,7 @@ def test_a_dataset_lookup_says_that_an_environment_has_none(node, project):
 
 def test_a_value_that_only_a_trigger_uses_is_not_reported_as_unused(node, project):
     project.deploy({})
-    project.settings = "environment_params: [schema]"
+    project.settings = "environments: {staging: {params: {schema: staging}}}"
     node.ok("PUT", f"/environments/{project.name}@pr-1", {"params": {"schema": "test"}})
     project.deploy(
         {"a": flow("a", "schedule: {cron: '0 6 1 1 *', params: {schema: live}}")},
@@ -415,62 +414,23 @@ def test_a_value_that_only_a_trigger_uses_is_not_reported_as_unused(node, projec
 
 
 @pytest.mark.parametrize("environment", [None, "pr-1"])
-def test_a_parent_is_pinned_to_the_child_of_its_deployment(project, environment):
+def test_a_parent_in_json_calls_the_child_of_its_deployment(node, project, environment):
     call = {
         "subworkflow": {
             "id": "call",
             "params": texts(subworkflow_id="PROJECT.child", subworkflow_version="default"),
         }
     }
-    pin = {
-        "pointer": "/workflow/steps/0/subworkflow/params/subworkflow_version/value",
-        "workflow_id": "PROJECT.child",
-    }
-    parent = {
-        "format": "json",
-        "text": json.dumps(definition("PROJECT.parent", call)),
-        "pins": [pin],
-    }
-    assert "come earlier" in project.errors({"parent": parent, "child": flow("child")})[0]
-    for number in "12":
-        project.deploy(
-            {"child": flow("child", f"n: {number}"), "parent": parent},
-            **{"environment": environment} if environment else {},
-        )
-        assert (
-            project.version("parent", environment)["workflow"]["steps"][0]["subworkflow"]["params"][
-                "subworkflow_version"
-            ]["value"]
-            == number
-        )
-    project.run("parent", environment)
-
-
-def test_a_dynamic_parent_is_pinned_to_the_child_of_its_deployment(project):
-    children = {"w0": {"subworkflow_id": "PROJECT.child", "subworkflow_version": "default"}}
-    driver = call_of(
-        "main",
-        "Python",
-        {"python": {"function": "flow:main", "dynamic": True}, "tutti_subworkflows": children},
-    )["definition"]
-    pin = {
-        "pointer": "/workflow/steps/0/step/params/tutti_subworkflows/value/w0/value/subworkflow_version/value",
-        "workflow_id": "PROJECT.child",
-    }
-    project.deploy(
-        {
-            "child": flow("child"),
-            "parent": {
-                "format": "json",
-                "text": json.dumps(definition("PROJECT.parent", driver)),
-                "pins": [pin],
-            },
-        }
-    )
-    stored = project.version("parent")["workflow"]["steps"][0]["step"]["params"][
-        "tutti_subworkflows"
-    ]
-    assert stored["value"]["w0"]["value"]["subworkflow_version"]["value"] == "1"
+    parent = {"format": "json", "text": json.dumps(definition("PROJECT.parent", call))}
+    target = {"environment": environment} if environment else {}
+    project.deploy({"child": flow("child"), "parent": parent}, **target)
+    path = project.workflow("parent", environment)
+    node.ok("PUT", f"{path}/actions/pause")
+    node.ok("POST", f"{path}/versions/active/actions/start", {"initiator": {"type": "manual"}})
+    failing = flow("child", job="job: {id: a, type: shell, script: exit 1, retry: {errors: 0}}")
+    project.deploy({"child": failing, "parent": parent}, **target)
+    node.ok("PUT", f"{path}/actions/resume")
+    assert node.get(f"{path}/instances/1/runs/1/status?wait_ms=60000")["status"] == "SUCCEEDED"
 
 
 def test_concurrent_deployments_are_applied_one_after_another(project):
@@ -555,13 +515,13 @@ def test_permissions_are_checked_before_the_first_write(tmp_path, request):
     )
 
 
-def test_a_moved_workflow_keeps_its_id_and_has_no_copy_in_environments(node, project):
+def test_a_moved_workflow_keeps_its_id_and_has_a_copy_in_environments(node, project):
     files = {"a": flow("a").replace("PROJECT.a", "legacy")}
     node.ok("POST", "/workflows", definition("legacy", properties={"owner": "carl"}))
     project.deploy({})
     node.ok("POST", f"/projects/{project.name}/actions/move", {"workflow_id": "legacy"})
     assert actions(project.deploy(files)) == {"a": "UPDATE"}
-    assert actions(project.deploy(files, environment="pr-1")) == {"a": "SKIP"}
+    assert actions(project.deploy(files, environment="pr-1")) == {"a": "CREATE"}
     node.ok("POST", "/workflows/legacy/properties", {"owner": "carl"})
     assert "deployment" not in node.get("/workflows/legacy/versions/1")
     assert project.deploy({}, prune=True)["changes"] == []

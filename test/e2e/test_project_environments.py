@@ -5,8 +5,7 @@ import signal
 
 import pytest
 from harness import BIN, Node, eventually
-from login_harness import LoginNode, tutti_at
-from old_server import OldServer
+from login_harness import LoginNode
 from role_harness import User, grant
 
 PREFIX = "env--sales--pr-1."
@@ -46,7 +45,9 @@ def server(request, tmp_path_factory):
 
 
 def test_commands_select_the_copy_and_leave_production_alone(server):
-    file = server.file(flow("sales.daily", "echo $schema/$$TUTTI_ENV; false", keys="schema: live,"))
+    file = server.file(
+        flow("sales.daily", "echo $schema/$TUTTI_ENV; false", keys="params: {schema: live},")
+    )
     server.tutti("push", file)
     in_branch(server, "run", file, code=1)
     assert in_branch(server, "logs", "sales.daily", 1, "a").stdout.strip() == "test/sales@pr-1"
@@ -54,7 +55,7 @@ def test_commands_select_the_copy_and_leave_production_alone(server):
         ["why", "sales.daily"],
         ["runs", "sales.daily"],
         ["restart", "sales.daily", 1],
-        ["pause", "sales.daily"],
+        ["workflow", "pause", "sales.daily"],
     ):
         assert PREFIX + "sales.daily" in in_branch(server, *words).stdout
     assert "add --env pr-1" in in_branch(server, "runs", "sales.daily", "-o", "text").stderr
@@ -72,9 +73,7 @@ def test_a_shared_secret_is_not_used_even_if_everyone_may(server):
     server.tutti("secret", "set", "shared/key", "--file", server.file("of-production", "secret"))
     grant(server, "everyone", "run secret:shared/key")
     file = server.file(
-        flow(
-            "sales.secret", 'test "$$KEY" = of-the-branch', "secrets: {KEY: {secret: shared/key}},"
-        )
+        flow("sales.secret", 'test "$KEY" = of-the-branch', "secrets: {KEY: {secret: shared/key}},")
     )
     in_branch(server, "run", file, code=1)
     assert PREFIX + "shared/key" in in_branch(server, "why", "sales.secret", 1).stdout
@@ -107,7 +106,7 @@ def test_requests_of_a_step_stay_in_its_environment(server):
     in_branch(server, "push", server.file(flow("sales.called")))
     # With authentication, the token alone must be enough.
     start = (
-        "if tutti --env pr-2 signal x; then exit 1; fi; unset TUTTI_ENV; "
+        "if tutti --env pr-2 signal send x; then exit 1; fi; unset TUTTI_ENV; "
         if isinstance(server, LoginNode)
         else ""
     )
@@ -118,7 +117,8 @@ def test_requests_of_a_step_stay_in_its_environment(server):
         server.file(
             flow(
                 "sales.caller",
-                start + "tutti signal done -p n=1 && tutti run sales.called && tutti run hr.called",
+                start
+                + "tutti signal send done -p n=1 && tutti run sales.called && tutti run hr.called",
             )
         ),
     )
@@ -132,7 +132,7 @@ def test_requests_of_a_step_stay_in_its_environment(server):
 def test_a_wrong_selection_changes_nothing(server):
     file = server.file(flow("sales.never"))
     for name, message in (
-        ("", "invalid environment"),
+        ("", "--env is empty"),
         ("PR/1", "invalid environment"),
         ("pr-9", "unknown environment"),
     ):
@@ -174,7 +174,10 @@ def test_a_short_name_must_be_clear_and_settings_without_effect_are_reported(ser
         server.tutti("env", "set", f"{project}@staging")
     assert "several projects" in server.tutti("env", "delete", "staging", code=None).stderr
     server.tutti(
-        "push", server.file(flow("stock.count", keys="rows: 1,")), "--env", "stock@staging"
+        "push",
+        server.file(flow("stock.count", keys="params: {rows: 1},")),
+        "--env",
+        "stock@staging",
     )
     server.tutti("run", "stock.count", "--env", "staging")
     warnings = server.tutti("env", "set", "stock@staging", "-p", "rows=2", "-p", "rwos=2").stderr
@@ -250,7 +253,7 @@ def test_an_expired_environment_is_deleted_across_a_crash(tmp_path):
                 "push",
                 node.file("connection: {name: dwh, url: 'sqlite:///x.db', max_steps: 1}"),
             )
-            node.tutti(*selection, "signal", "sales.done")
+            node.tutti(*selection, "signal", "send", "sales.done")
             node.tutti(
                 *selection, "backfill", "sales.slow", "--from", "2025-01-01", "--to", "2025-12-31"
             )
@@ -283,26 +286,6 @@ def test_an_expired_environment_is_deleted_across_a_crash(tmp_path):
         node.stop()
 
 
-@pytest.mark.parametrize("is_mixed_cluster", [False, True])
-def test_an_old_server_gets_no_request_that_it_would_apply_to_production(
-    tmp_path, is_mixed_cluster
-):
-    with OldServer(is_mixed_cluster) as old:
-        assert (
-            "too old"
-            in tutti_at(
-                tmp_path,
-                "workflow",
-                "pause",
-                "sales.daily",
-                code=None,
-                TUTTI_SERVER=old.url,
-                TUTTI_ENV="pr-1",
-            ).stderr
-        )
-        assert old.changes == []
-
-
 def poll(node, kind, body, headers=None):
     response = node.call("POST", f"/{kind}/charge/poll", body, headers)
     response.require_success()
@@ -326,7 +309,9 @@ def test_a_worker_gets_only_the_jobs_and_checks_of_its_environment(server, own, 
     server.tutti(
         *selection,
         "push",
-        server.file("workflow: {id: sales.bill, jobs: [job: {id: a, type: charge}]}"),
+        server.file(
+            "workflow: {id: sales.bill, jobs: [job: {id: a, type: worker, sub_type: charge}]}"
+        ),
     )
     start(server, "sales.bill", own)
     eventually(lambda: any(one["waiting"] for one in server.get("/workers")["step_types"]))
@@ -342,7 +327,7 @@ def test_a_worker_gets_only_the_jobs_and_checks_of_its_environment(server, own, 
     assert [
         poll(server, "workers", report, sender)["receipts"][0]["verdict"] for sender in (other, own)
     ] == ["refused", "accepted"]
-    server.tutti(*selection, "watch", "sales.bill", 1)
+    server.tutti(*selection, "run", "watch", "sales.bill", 1)
 
     server.tutti(*selection, "push", server.file("source: {signal: sales.bills, type: charge}"))
     assert poll(server, "source-workers", {}, other)["checks"] == []
@@ -353,7 +338,7 @@ def test_a_worker_gets_only_the_jobs_and_checks_of_its_environment(server, own, 
 
 
 def test_a_workflow_outside_the_project_gets_the_values_of_the_environment(server):
-    server.push(flow("hr.load", "test $schema = test", keys="schema: live,"))
+    server.push(flow("hr.load", "test $schema = test", keys="params: {schema: live},"))
     grant(server, "project:sales", "run workflow:hr.load")
     in_branch(
         server,
@@ -414,7 +399,7 @@ def test_the_metrics_count_only_the_finished_runs_of_production(server):
         )
         start(server, "sales.nap", headers)
         server.tutti(*selection, "stop", "sales.nap", 1)
-        server.tutti(*selection, "watch", "sales.nap", 1, code=1)
+        server.tutti(*selection, "run", "watch", "sales.nap", 1, code=1)
     assert eventually(stopped_runs) == 1
 
 
@@ -424,8 +409,8 @@ def test_a_suggested_command_stays_in_the_environment(server, tmp_path):
         server, "run", server.file(f"workflow: {{id: sales.hint, jobs: [foreach: {loop}]}}"), code=1
     )
     for words in (
-        ["errors", "sales.hint", 1],
-        ["break", "sales.hint", "a"],
+        ["run", "errors", "sales.hint", 1],
+        ["step", "break", "sales.hint", "a"],
         ["get", "sales.hint", 9],
     ):
         done = in_branch(server, *words, "-o", "text", code=None)

@@ -478,7 +478,7 @@ def test_credentials_that_a_project_cannot_use_are_reported_until_the_grant(
     path = tmp_path / "w.yaml"
     path.write_text("tutti: 2\nworkflow: " + json.dumps(workflow))
     if is_directory:
-        (tmp_path / "tutti.yaml").write_text(f"project: {{name: {team}, edition: 2}}")
+        (tmp_path / "tutti.yaml").write_text(f"project: {{name: {team}}}")
         path = tmp_path
 
     def reported(*words):

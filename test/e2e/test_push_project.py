@@ -155,7 +155,6 @@ def test_a_dry_run_shows_the_schedules_and_binds_the_push(here):
     ("name", "text", "message"),
     [
         ("z.yaml", workflow("bad.z", "type: shel"), "z.yaml:6:"),
-        ("z.yaml", workflow("other.z"), "other.z"),
         ("z.yaml", workflow("bad.a"), "also defines"),
         ("z.yaml", workflow("bad.z", "type: shell, script: {file: gone.sh}"), "gone.sh"),
         ("z.yaml", "# A conflict\n<<<<<<< HEAD\n" + workflow("bad.z"), "z.yaml:"),
@@ -169,31 +168,29 @@ def test_a_dry_run_shows_the_schedules_and_binds_the_push(here):
         ("z.py", FLOW + "(", "SyntaxError"),
         ("tutti.yaml", "", "tutti.yaml:1:1: error: the project file is empty"),
         ("tutti.yaml", "---\r\n# project:", "add the line 'project: {name: NAME}'"),
+        ("tutti.yaml", "project: {name: bad, environment_params: [n]}", "{params: {n: "),
+        ("tutti.yaml", "project: {name: bad, edition: 1}", "there are no editions"),
         (
             "tutti.yaml",
-            "project: {name: bad, environment_params: {schema: test}}",
-            "expected a list of param names",
-        ),
-        (
-            "tutti.yaml",
-            "project: {name: bad, environment_params: [schema=test]}",
-            "expected a list of param names",
-        ),
-        ("tutti.yaml", "project: {name: bad, environment_params: [n, n]}", "listed twice"),
-        (
-            "tutti.yaml",
-            "project: {name: bad, environment_params: [shcema]}",
+            "project: {name: bad, environments: {ci: {params: {shcema: ci}}}}",
             "[shcema], which no workflow",
         ),
         ("tutti.yaml", "project: {name: bad, exlude: []}", "tutti.yaml:1:"),
     ],
-    ids=range(16),
+    ids=range(14),
 )
 def test_push_and_validate_reject_the_same_projects(here, name, text, message):
     here.write({"tutti.yaml": "project: {name: bad}", "a.yaml": workflow("bad.a"), name: text})
     for words in (["validate", "--strict"], ["validate", "--remote"], ["push", "--prune"]):
         assert message in here.tutti(*words, ".", code=4).stderr
     assert not here.exists("bad.a")
+
+
+def test_only_the_server_rejects_an_id_outside_the_project_because_it_may_be_adopted(here):
+    here.write({"tutti.yaml": "project: {name: bad}", "z.yaml": workflow("other.z")})
+    assert 'note: the workflow id "other.z"' in here.tutti("validate", "--strict", ".").stderr
+    for words in (["validate", "--remote"], ["push"]):
+        assert "other.z" in here.tutti(*words, ".", code=4).stderr
 
 
 def test_directories_that_are_not_searched_are_named(here):
@@ -263,7 +260,7 @@ def test_trying_a_part_of_a_project_leaves_production_unchanged(here):
     here.tutti("env", "set", "neighbor@dev")
     here.write({"flows/a.yaml": workflow("part.a", "type: shell, script: echo draft")})
     here.tutti("run", "flows/a.yaml")
-    assert here.tutti("logs", "part.a.trial-ana", "1", "a").stdout == "draft\n"
+    assert here.tutti("logs", "part.a", "1", "a", "--env", "part@trial-ana").stdout == "draft\n"
     for words in (
         ["run", "flows/a.yaml", "--version", "1"],
         ["push", "flows/"],
@@ -297,12 +294,12 @@ def test_an_unchanged_file_follows_its_environment_and_keeps_its_warnings(here):
         None,
         "UPDATE",
     ]
-    here.write({"tutti.yaml": "project: {name: same, environment_params: [n]}"})
+    here.write({"tutti.yaml": "project: {name: same, environments: {ci: {params: {n: 0}}}}"})
     here.tutti("env", "set", "same@dev", "-p", "n=2")
     assert here.changes("--env", "dev")["same.a"] == "UPDATE"
     here.changes()
     (here.path / "db.yaml").unlink()
-    assert "[same.a] still uses it" in here.tutti("push", ".", "--prune").stderr
+    assert "[same.a] still uses it" in here.tutti("push", ".", "--prune", code=4).stderr
 
 
 def test_an_environment_that_has_expired_does_not_get_the_values_of_production(here):
@@ -315,10 +312,10 @@ def test_an_environment_that_has_expired_does_not_get_the_values_of_production(h
     here.changes()
     here.tutti("env", "set", "brief@pr", "-p", "db=test")
     assert (
-        "[db], which environment_params does not list"
+        "[db], which no class in tutti.yaml has"
         in here.tutti("push", ".", "--env", "pr", code=4).stderr
     )
-    here.write({"tutti.yaml": "project: {name: brief, environment_params: [db]}"})
+    here.write({"tutti.yaml": "project: {name: brief, environments: {ci: {params: {db: ci}}}}"})
     assert [here.changes("--env", "pr"), here.changes("--env", "pr"), here.changes()] == [
         {"brief.a": "CREATE"},
         {},
@@ -351,7 +348,12 @@ def test_a_value_of_an_environment_that_no_workflow_would_use_is_rejected(here):
         }
     )
     here.changes("--env", "dev")
-    here.write({"tutti.yaml": "project: {name: typo, environment_params: [rows]}", "b.py": source})
+    here.write(
+        {
+            "tutti.yaml": "project: {name: typo, environments: {ci: {params: {rows: 0}}}}",
+            "b.py": source,
+        }
+    )
     here.tutti("env", "set", "typo@dev", "-p", "rows=2", "-p", "rwos=3")
     assert "--unset rwos" in here.tutti("push", ".", "--env", "dev", code=4).stderr
     here.tutti("env", "set", "typo@dev", "--unset", "rwos")
@@ -426,7 +428,8 @@ def test_dags_reach_the_airflow_package(here):
         }
     )
     assert here.changes() == {"air.a": "CREATE", "air.nightly": "CREATE"}
-    assert "air.nightly.trial-ana" in here.tutti("run", "dags/nightly.py").stderr
+    run = json.loads(here.tutti("run", "dags/nightly.py").stdout)
+    assert run["workflow_id"] == "env--air--trial-ana.air.nightly"
 
 
 def test_a_dag_folder_need_not_import_airflow(here):
@@ -453,22 +456,9 @@ def test_init_creates_a_valid_project_and_replaces_no_file(here):
         "tutti.yaml",
     ]
     here.write({"old/tutti.yaml": "project: {name: kept}"})
-    here.tutti("init", "old")
-    for directory in ("shop", "taken", "old"):
-        assert "edition: 2" in (here.path / directory / "tutti.yaml").read_text()
-        assert ("in_place: true" in (here.path / directory / "tutti.yaml").read_text()) == (
-            directory != "old"
-        )
     assert "tutti.yaml already exists" in here.tutti("init", "old", code=4).stderr
+    assert (here.path / "old/tutti.yaml").read_text() == "project: {name: kept}"
     assert "--name" in here.tutti("init", "My Shop", code=2).stderr
-
-
-def test_a_push_of_a_project_in_place_asks_only_for_a_bundle_that_is_missing(here):
-    here.write({"tutti.yaml": "project: {name: local, edition: 2, in_place: true}", "data/a": ""})
-    for setting, has_note in (("", True), (", bundle: data", False)):
-        job = f"{{id: a, type: shell, script: cat a{setting}}}"
-        here.write({"a.yaml": f"tutti: 2\nworkflow: {{id: local.a, jobs: [job: {job}]}}"})
-        assert ("in_place does not apply" in here.tutti("push", ".").stderr) == has_note
 
 
 def test_init_names_the_rule_for_existing_workflows_and_keeps_one_readme(here):

@@ -26,7 +26,6 @@ def connect(tmp_path):
                 [node.port],
                 tmp_path / f"{name}.pem",
                 admit(node, name, grants=[grant]),
-                edition=edition,
             )
         )
         return services[-1]
@@ -190,11 +189,6 @@ def test_logs_files_and_large_results_arrive_whole(node, connect, service):
     assert (params["text"], params["ids"]) == (
         "tutti-blob:{}",
         [number * 10**12 for number in range(1, 70001)],
-    )
-    assert (
-        connect(node, "released", edition=1)
-        .ask("step", step="a", **run)["params"]["ids"]
-        .startswith("tutti-blob:")
     )
 
 

@@ -165,8 +165,12 @@ def test_mistakes_are_errors_and_the_link_goes_on(service):
         service.ask("push", definition="#" * (17 << 20))
     with pytest.raises(Refused, match=r"bad_request.*capacity"):
         service.ask("work", type="enrich", capacity=-1, lease_ms=1000)
-    for wrong in ({"cursor": "0-1"}, {"cursor": "0-999999-0-0-0"}, {"statuses": ["fine"]}):
-        with pytest.raises(Refused, match=r"bad_request.*(cursor|status)"):
+    for wrong, message in (
+        ({"cursor": "0-1"}, "bad_request.*cursor"),
+        ({"cursor": "0-999999-0-0-0"}, "expired.*cursor"),
+        ({"statuses": ["fine"]}, "bad_request.*status"),
+    ):
+        with pytest.raises(Refused, match=message):
             service.ask("subscribe", **wrong)
     assert service.events["log"].empty()
 
@@ -313,19 +317,22 @@ def test_a_worker_reports_and_its_heartbeats_keep_the_job_while_it_leaves(servic
     assert "half done" in node.tutti("logs", "train/1/a").stdout
 
 
-def test_strings_of_edition_1_have_references(service):
-    params = {"who": "$owner", "price": "$$5", "password": {"literal": "pa$$word"}}
+def test_edition_1_is_rejected_with_the_remedy(node, connect):
+    with pytest.raises(Refused, match="remove the option 'edition'"):
+        connect([node], admit(node, "shop"), edition=1)
+
+
+def test_only_the_value_of_a_definition_has_references(service):
+    params = {"who": {"type": "STRING", "value": "$owner"}, "price": "$$5 for $owner"}
     run = begin(
         service, "referring", "type: shell, script: exit 1, retry: {errors: 0}", params=params
     )
     assert end_of(service, run) == "FAILED"
-    assert (
-        service.ask("run", **run)["params"].items()
-        >= {"who": "shop", "price": "$5", "password": "pa$$word"}.items()
-    )
+    expected = {"who": "shop", "price": "$$5 for $owner"}
+    assert service.ask("run", **run)["params"].items() >= expected.items()
     again = service.ask("restart", params={"price": "$$6 for $owner"}, **run)
     assert end_of(service, again) == "FAILED"
-    assert service.ask("run", **again)["params"]["price"] == "$6 for shop"
+    assert service.ask("run", **again)["params"]["price"] == "$$6 for $owner"
 
 
 def test_hard_values_arrive_unchanged(node, connect):

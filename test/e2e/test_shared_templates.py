@@ -7,6 +7,7 @@ import pytest
 from harness import eventually
 from login_harness import LoginNode
 from role_harness import User, grant
+from yaml_format import maestro_format
 
 NUMBERS = itertools.count(1)
 NO_RETRY = "retry: {errors: 0}"
@@ -20,7 +21,7 @@ def node(tmp_path_factory):
 
 
 def document(kind, name, jobs, keys=""):
-    return f"tutti: {edition}\n{kind}:\n  id: {name}\n  {keys}\n  jobs: [{jobs}]\n"
+    return f"tutti: 2\n{kind}:\n  id: {name}\n  {keys}\n  jobs: [{jobs}]\n"
 
 
 def text_of(done):
@@ -45,7 +46,8 @@ class Team:
         self.node, self.name = node, f"team{next(NUMBERS)}"
         self.directory = node.folder / self.name
         (self.directory / "code").mkdir(parents=True)
-        (self.directory / "tutti.yaml").write_text(f"project: {{name: {self.name}, edition: 2}}")
+        (self.directory / "code/.tuttiignore").write_text("!purge.sh")
+        (self.directory / "tutti.yaml").write_text(f"project: {{name: {self.name}}}")
         node.ok("POST", "/projects", {"name": self.name})
         self.token = User(node, f"{self.name}-ci", f"edit project:{self.name}").token
 
@@ -103,9 +105,6 @@ def test_a_fix_reaches_another_project_and_a_breaking_change_names_it(node):
         "--prune",
         "--allow-breaking",
     )
-    assert "was deleted" in fin.deploy(
-        {"w.yaml": user.replace("tutti: 2", "tutti: 1")}, "--dry-run"
-    )
     assert "was deleted" in fin.deploy({"w.yaml": user + "\n"}, code=4)
     sales.tutti("deployment", "rollback", sales.name, 1)
     assert "one 3650" in run_log(node, trim)
@@ -140,6 +139,7 @@ def test_growth_that_takes_a_caller_over_the_step_limit_is_a_breaking_change(nod
 
 def test_a_template_outside_projects_has_files_and_a_history(node):
     (node.folder / "code").mkdir()
+    node.file("!purge.sh", "code/.tuttiignore")
     for word in ("one", "two"):
         node.file(f"echo {word} $keep_days", "code/purge.sh")
         push(node, purge("purge"))
@@ -311,29 +311,23 @@ def old_form(param, step_type="Shell"):
     )
 
 
-def test_maestros_form_warns_in_edition_1_and_fails_in_edition_2(node):
+def test_a_mismatch_with_maestros_form_fails_only_in_the_strict_format(node):
+    def user(name, job, argument):
+        if name == "e2":
+            return document("workflow", name, f"job: {{id: a, {job}, params: {{{argument}}}}}")
+        return f"workflow: {{id: {name}, owner: ana, jobs: [job: {{id: a, {job}, {argument}}}]}}"
+
     assert "cannot reach a step" in push(node, old_form("days", "Subworkflow"), "template")
     push(node, old_form("keep_days"), "template")
-    for edition, code in ((1, 0), (2, 4)):
-        for job, message in (
-            ("type: old, params: {keep_day: 1}", "[keep_day] is not declared"),
-            (
-                "type: Shell, sub_type: old, sub_type_version: v9, script: date",
-                "[v9]: it does not exist",
-            ),
-        ):
-            assert message in push(
-                node,
-                document("workflow", f"e{edition}", f"job: {{id: a, {job}}}", edition=edition),
-                code=code,
-            )
-        good = document(
-            "workflow",
-            f"e{edition}",
-            "job: {id: a, type: old, params: {keep_days: 1}}",
-            edition=edition,
-        )
-        assert "warning" not in push(node, good)
+    missing = "type: Shell, sub_type: old, sub_type_version: v9, script: date"
+    with maestro_format():
+        for name, code in (("e1", 0), ("e2", 4)):
+            for job, argument, message in (
+                ("type: old", "keep_day: 1", "[keep_day] is not declared"),
+                (missing, "", "[v9]: it does not exist"),
+            ):
+                assert message in push(node, user(name, job, argument), code=code)
+            assert "warning" not in push(node, user(name, "type: old", "keep_days: 1"))
     assert "breaks the workflow [e1]" in push(node, old_form("days"), "template")
     for name, code in (("e1", 0), ("e2", 1)):
         assert "[keep_days] is not declared" in text_of(
@@ -350,13 +344,14 @@ def test_maestros_form_warns_in_edition_1_and_fails_in_edition_2(node):
         "job template [old]: it does not exist"
         in node.tutti("run", "errors", "e1", "-o", "text").stdout
     )
+    with maestro_format():
+        assert "was deleted" in push(node, user("e1", "type: old", ""), code=4)
 
 
 def test_a_template_that_no_workflow_uses_is_a_user_of_those_that_it_calls(node):
     push(node, document("template", "inner", "job: {id: a, type: noop}"))
     push(node, document("template", "outer", "job: {id: a, type: inner}"))
-    for words in (("usages", "template"), ("template", "usages")):
-        assert "template outer" in node.tutti(*words, "inner", "-o", "text").stdout
+    assert "template outer" in node.tutti("template", "usages", "inner", "-o", "text").stdout
     assert "outer" not in node.tutti("template", "usages", "inner", "v2").stdout
     assert "used by the template outer" in node.tutti("template", "delete", "inner", code=4).stderr
     for name in ("outer", "inner"):
@@ -380,8 +375,7 @@ def test_a_running_call_waits_for_its_template(node):
         )
 
 
-@pytest.mark.parametrize("edition", [1, 2])
-def test_a_whole_reference_keeps_its_type_in_edition_2(node, edition):
+def test_a_whole_reference_keeps_its_type(node):
     values = {
         "n": 5,
         "rate": 0.5,
@@ -401,14 +395,10 @@ def test_a_whole_reference_keeps_its_type_in_edition_2(node, edition):
         "output": 3,
         "escaped": "$n",
     }
-    if edition == 1:
-        expected = {
-            name: value if isinstance(value, str) else json.dumps(value, separators=(",", ":"))
-            for name, value in expected.items()
-        }
-    (node.folder / "shown").mkdir(exist_ok=True)
+    (node.folder / "shown").mkdir()
+    node.file("!show.py", "shown/.tuttiignore")
     node.file("import json\ndef main(**args): print(json.dumps(args))", "shown/show.py")
-    name = f"typed{edition}"
+    name = "typed"
     push(node, document("workflow", f"{name}_child", "job: {id: a, type: noop}"))
     push(
         node,
@@ -420,7 +410,6 @@ def test_a_whole_reference_keeps_its_type_in_edition_2(node, edition):
       foreach: {{id: each, params: {{m: $n}}, loop_params: {{i: $ids}}, jobs: [job: {{id: b, type: noop, params: {{j: $i, m: $m}}}}]}},
       job: {{id: a, {NO_RETRY}, python: {{function: 'show:main', args: {{{passed}}}}}, bundle: shown}}""",
             f"dag: sequential\n  params: {json.dumps(values)}",
-            edition,
         ),
     )
     assert json.loads(run_log(node, name)) == expected

@@ -212,7 +212,7 @@ def test_an_offset_in_wait_for_gets_a_warning(node, value, warns):
         ("", "{from: $day-100, to: $day}", "a range of 100 days"),
     ],
 )
-def test_an_offset_in_wait_for_counts_days_in_edition_2(node, setting, value, error):
+def test_an_offset_in_wait_for_counts_days(node, setting, value, error):
     node.call("POST", "/signals", {"name": "leap", "params": {"day": "2024-02-29"}})
     job = f"{{id: a, type: noop, wait_for: {{leap: {{day: {value}}}}}}}"
     path = node.file(
@@ -369,13 +369,10 @@ def test_a_backfill_uses_the_file_of_a_loaded_day(node):
     assert values(node, "loader", 2, "file") == [("b.csv",)] * 2
 
 
-@pytest.mark.parametrize(
-    ("edition", "name", "merges"),
-    [(2, "table:dwh/a", True), (1, "table:dwh/a", False), (2, "hook", False)],
-)
-def test_edition_2_merges_the_writes_of_a_table_without_a_key(node, edition, name, merges):
+@pytest.mark.parametrize(("name", "merges"), [("table:dwh/a", True), ("hook", False)])
+def test_the_writes_of_a_table_without_a_key_are_merged(node, name, merges):
     pushed = node.push(
-        f"tutti: {edition}\nworkflow: {{id: keyless, start_on: {{'{name}': {{}}}}, jobs: [job: {{id: a, type: noop}}]}}"
+        f"tutti: 2\nworkflow: {{id: keyless, start_on: {{'{name}': {{}}}}, jobs: [job: {{id: a, type: noop}}]}}"
     )
     assert ('"whole"' in pushed.stdout) == merges
 

@@ -7,13 +7,14 @@ import random
 import jsonschema
 import pytest
 import yaml
+from yaml_format import maestro_format
 
 HOSTILE = """a  b"c'; touch pwned; $(id) `id` \\ *"""
 
 
 def test_code_is_not_changed_and_reads_values_from_the_environment(node):
     node.run(
-        """tutti: 1
+        """tutti: 2
 workflow:
   id: as-written
   owner: ana
@@ -56,7 +57,7 @@ workflow:
 def test_a_default_replaces_only_a_missing_output(node):
     out = node.folder / "defaults.txt"
     node.run(
-        """tutti: 1
+        """tutti: 2
 workflow:
   id: output-defaults
   owner: ana
@@ -73,7 +74,7 @@ workflow:
 
 
 def test_a_new_workflow_without_an_owner_belongs_to_the_caller(node):
-    path = node.file("""tutti: 1
+    path = node.file("""tutti: 2
 workflow:
   id: sales
   params: {region: eu}
@@ -86,7 +87,7 @@ workflow:
 
 
 def test_a_push_warns_if_a_delay_can_change_a_date_that_a_called_script_gets(node):
-    text = """tutti: 1
+    text = """tutti: 2
 workflow: {id: delayed, schedule: {cron: "59 8 * * *", timezone: Asia/Tokyo, fuzzy_max_delay: 30min}, time_trigger_disabled: true,
            jobs: [job: {id: a, type: shell, command: ./load}]}
 """
@@ -100,7 +101,7 @@ def test_a_script_file_and_a_bundle_of_a_strict_file(node):
     (project / "run.sh").write_text(
         'set -e\necho "$who $(cat "$TUTTI_BUNDLE/data.txt") $${x}" | sed "s/ [0-9]*{/ pid{/"\n'
     )
-    (project / "flow.yaml").write_text("""tutti: 1
+    (project / "flow.yaml").write_text("""tutti: 2
 workflow: {id: files, owner: ana, bundle: ., params: {who: ana}, jobs: [job: {id: a, type: shell, script: {file: run.sh}, retry: {errors: 0}}]}
 """)
     node.tutti("run", project / "flow.yaml")
@@ -158,6 +159,7 @@ def dump(document, script_style, is_flow):
     return yaml.dump(document, Dumper=Dumper, sort_keys=False, default_flow_style=is_flow)
 
 
+@maestro_format()
 def test_generated_scripts_print_the_same_after_a_conversion(node):
     rng = random.Random(56)
     jobs = [
@@ -196,7 +198,7 @@ def test_generated_scripts_print_the_same_after_a_conversion(node):
         path = node.file("# Generated\n" + dump(document, style, is_flow))
         node.tutti("run", path, "-p", "RUN_DATE=20260105")
         node.tutti("workflow", "convert", "--to", "strict", "--write", path)
-        assert "tutti: 1" in path.read_text()
+        assert "tutti: 2" in path.read_text()
         node.tutti("run", path, "-p", "RUN_DATE=20260105")
         for i in range(12):
             before, after = (
@@ -206,6 +208,7 @@ def test_generated_scripts_print_the_same_after_a_conversion(node):
             assert after == before, jobs[i + 1]["job"]["script"]
 
 
+@maestro_format()
 def test_a_file_that_cannot_be_converted_is_left_alone(node):
     text = "workflow:\n  id: w\n  x: 1\n  jobs:\n    - job: {id: a, type: shell, interpreter: python3, script: print($x)}\n"
     path = node.file(text)
@@ -224,6 +227,7 @@ def test_a_file_that_cannot_be_converted_is_left_alone(node):
         "input_files: [first/out.csv]",
     ],
 )
+@maestro_format()
 def test_an_invalid_file_setting_is_an_error_only_in_the_strict_format(node, setting):
     text = f"""workflow:
   id: file-settings
@@ -239,7 +243,7 @@ def test_an_invalid_file_setting_is_an_error_only_in_the_strict_format(node, set
         in node.tutti("workflow", "convert", "--to", "strict", node.file(text), code=4).stderr
     )
     for command in ("validate", "push"):
-        assert ":8:" in node.tutti(command, node.file("tutti: 1\n" + text), code=4).stderr
+        assert ":8:" in node.tutti(command, node.file("tutti: 2\n" + text), code=4).stderr
 
 
 def test_a_conversion_does_not_warn_about_a_bundle(node):
@@ -249,6 +253,7 @@ def test_a_conversion_does_not_warn_about_a_bundle(node):
     assert node.tutti("workflow", "convert", "--to", "strict", path).stderr == ""
 
 
+@maestro_format()
 def test_a_conversion_warns_about_the_empty_strings_of_a_notebook(node):
     path = node.file(
         "workflow: {id: w, region: '', jobs: [job: {id: a, notebook: {input_path: a.ipynb}}]}"
@@ -257,7 +262,7 @@ def test_a_conversion_warns_about_the_empty_strings_of_a_notebook(node):
 
 
 def test_a_yaml_file_can_start_with_a_brace(node):
-    text = "{tutti: 1, workflow: {id: flow-style, owner: ana, jobs: [job: {id: a, type: shell, command: x}]}}"
+    text = "{tutti: 2, workflow: {id: flow-style, owner: ana, jobs: [job: {id: a, type: shell, command: x}]}}"
     for form in (
         text,
         json.dumps(yaml.safe_load(text)),
@@ -266,7 +271,7 @@ def test_a_yaml_file_can_start_with_a_brace(node):
         node.push(form)
 
 
-EVERYTHING = """tutti: 1
+EVERYTHING = """tutti: 2
 x-note: anything
 is_active: true
 workflow:

@@ -34,7 +34,7 @@ class Team:
         self.shop = shop or self.name
         self.directory = node.folder / self.name
         self.directory.mkdir()
-        (self.directory / "tutti.yaml").write_text(f"project: {{name: {self.name}, edition: 2}}")
+        (self.directory / "tutti.yaml").write_text(f"project: {{name: {self.name}}}")
         node.ok("POST", "/projects", {"name": self.name})
         self.member = self.new_member()
 
@@ -199,15 +199,3 @@ def test_a_template_is_warned_about_its_own_call(books: Team) -> None:
         "all", "params: {keep_days: 90}\n  jobs: [job: {id: a, type: SHOP.trim}]", "template"
     )
     assert "[keep_days] gets the template's default" in books.deploy()
-
-
-@pytest.mark.parametrize(
-    ("value", "options", "warns"), [("", [], True), ("", ["--dry-run"], False), ("pr-1", [], False)]
-)
-def test_an_empty_variable_gets_a_notice_before_it_deploys_to_production(
-    node: LoginNode, shop: Team, value: str, options: list[str], warns: bool
-) -> None:
-    variables = {"TUTTI_SERVER": node.url, "TUTTI_TOKEN": node.admin_token, "TUTTI_ENV": value}
-    done = tutti_at(node.folder, "push", shop.directory, *options, **variables)
-    assert ("TUTTI_ENV is empty" in done.stderr) == warns
-    assert "TUTTI_ENV" not in shop.deploy()

@@ -33,7 +33,7 @@ def node(tmp_path_factory):
 class Team(Project):
     """Deploys as the project's administrator."""
 
-    def __init__(self, node, settings="edition: 2"):
+    def __init__(self, node, settings=""):
         super().__init__(node, settings=settings)
         node.ok("POST", "/projects", {"name": self.name})
         self.lead = User(node, f"lead-{self.name}", f"admin project:{self.name}")
@@ -79,9 +79,7 @@ def run_count(node, path):
     return len(node.get(f"{path}/instances?first=50")["elements"])
 
 
-@pytest.mark.parametrize("settings", ["", "edition: 2"])
-def test_a_rename_and_its_rollback_keep_dates_state_pause_and_callers(node, settings):
-    team = Team(node, settings)
+def test_a_rename_and_its_rollback_keep_dates_state_pause_and_callers(node, team):
     old, new, daily = team.workflow("old"), team.workflow("new"), "schedule: '0 0 1,2 12 *'"
     files = {"a.yaml": caller("by-old", "PROJECT.old"), "w.yaml": strict("old", daily)}
     team.deploy(files)
@@ -232,8 +230,7 @@ def test_an_environment_tests_the_file_of_an_adopted_workflow(node, team):
     )
 
 
-def test_an_environment_of_edition_1_runs_an_adopted_workflow_of_production(node):
-    team = Team(node, settings="edition: 1")
+def test_an_environment_has_its_own_copy_of_an_adopted_workflow(node, team):
     good, broken = (
         text.replace("PROJECT.", "") for text in (flow("invoices"), flow("invoices", job=FAILS))
     )
@@ -245,11 +242,6 @@ def test_an_environment_of_edition_1_runs_an_adopted_workflow_of_production(node
         "a.yaml": flow("caller", job="subworkflow: {id: call, workflow_id: invoices}"),
         "w.yaml": broken,
     }
-    assert "does not test this file" in str(team.deploy(files, environment="dev"))
-    team.deploy(files, environment="dev")
-    for name in ("invoices", "PROJECT.caller"):
-        team.tutti("run", name, "--env", "PROJECT@dev")
-    team.settings = "edition: 2"
     team.deploy(files, environment="dev")
     team.tutti("run", "PROJECT.caller", "--env", "PROJECT@dev", code=1)
 
@@ -265,8 +257,8 @@ def test_one_policy_reports_each_failure_once_with_a_link(node, team, inbox):
         "d.yaml": strict("good", "due: '11:00'"),
     }
     team.deploy(files)
-    team.settings += (
-        ", alerts: {on_failure: {chat: {secret: PROJECT/chat}}, on_late: {mail: a@example.com}}"
+    team.settings = (
+        "alerts: {on_failure: {chat: {secret: PROJECT/chat}}, on_late: {mail: a@example.com}}"
     )
     team.deploy(files)
     team.deploy(files, environment="dev")

@@ -59,8 +59,8 @@ def teams(node):
     )
 
 
-def strict(name, jobs, keys="", edition=1):
-    return f"tutti: {edition}\nworkflow: {{id: {name}, {keys} jobs: [{jobs}]}}"
+def strict(name, jobs, keys=""):
+    return f"tutti: 2\nworkflow: {{id: {name}, {keys} jobs: [{jobs}]}}"
 
 
 def text(user, *words):

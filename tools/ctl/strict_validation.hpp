@@ -5,19 +5,18 @@
 /// Which warnings `tutti validate --strict` turns into errors.
 namespace tutti::ctl {
 
-/// The `warnings` of a validation on the server, with their scopes.
+/// The `warnings` and `notes` of a validation on the server.
 std::vector<diagnostic> server_warnings(const json_value& response);
 
-/// What counts for a file, which can have several definitions. The oldest edition applies.
+/// What counts for a file, which can have several definitions.
 class strict_rule {
 public:
   void add(const definition_file& definition);
 
-  /// Moves the warnings that count to `errors`, and adds those that the Python SDK has printed.
+  /// Moves all warnings but the notes to `errors`, and adds those that the Python SDK has printed.
   void apply(std::vector<diagnostic>& warnings, std::vector<diagnostic>& errors) const;
 
 private:
-  std::optional<dsl::warning_scope> last_scope_;
   std::vector<std::string> python_warnings_;
 };
 

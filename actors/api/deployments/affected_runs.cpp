@@ -39,7 +39,7 @@ std::string describe_outdated_runs(const engine::outdated_runs& runs) {
     text += fmt::format(" (instance {}{})", fmt::join(runs.instances, ", "),
                         runs.queued + runs.running > std::ssize(runs.instances) ? ", ..." : "");
   if (runs.mixes_versions)
-    text += "; in edition 1, they will use the new subworkflows and job templates";
+    text += "; those that belong to no deployment will use the new subworkflows and job templates";
   return text;
 }
 

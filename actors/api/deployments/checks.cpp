@@ -257,7 +257,7 @@ private:
   /// run, as for a pull request. It gets a warning about the role that production will require.
   status check_shorter_retention(engine::project_object& object,
                                  engine::push_definition& push) const {
-    const auto keeps_longer = draft_.is_rollback && draft_.is_published;
+    const auto keeps_longer = draft_.is_rollback;
     const auto is_preview = !draft_.is_editor || !draft_.target.environment.empty();
     if (!keeps_longer && !(is_preview && req_.rights))
       return unit{};

@@ -66,46 +66,6 @@ result<engine::object_kind> kind_of_document(const manifest_document& document) 
   return bad_request("the file defines no workflow, job template, connection, signal or source");
 }
 
-/// The edition of the language that a YAML file declares with `tutti:`, or the default one.
-dsl::edition edition_of_document(const manifest_document& document) {
-  const std::string_view text = document.text;
-  if (document.is_json || text.find("tutti") == std::string_view::npos)
-    return {};
-  // The usual first line saves a second pass of the parser over the whole file.
-  const auto usual = text.starts_with("tutti:")
-                       ? dsl::declared_edition(text.substr(0, text.find('\n')))
-                       : std::nullopt;
-  return usual ? *usual : dsl::declared_edition(text).value_or(dsl::edition{});
-}
-
-/// Validates a *pin*, and returns the ID of its step. With a pin, the client says that a step must
-/// call the version of `child_id` that this deployment creates. The pin is a JSON pointer to the
-/// step's param, in one of two forms:
-/// - `STEP/params/subworkflow_version/value` for a subworkflow step.
-/// - `STEP/params/tutti_subworkflows/value/ENTRY/value/subworkflow_version/value` for a child of a
-///   dynamic workflow's driver. The result is then the step's ID, a slash and ENTRY.
-result<std::string> step_of_pin(const boost::json::value& body, const std::string& pointer,
-                                const std::string& child_id) {
-  constexpr std::string_view suffix = "/subworkflow_version/value";
-  constexpr std::string_view of_driver = "/params/tutti_subworkflows/value/";
-  const auto string_at = [&](const std::string& where) {
-    boost::json::error_code ignored;
-    const auto* value = body.find_pointer(where, ignored);
-    return value && value->is_string() ? std::string{value->get_string()} : "";
-  };
-  const auto params = pointer.substr(0, pointer.rfind(suffix));
-  const auto at = params.find(of_driver);
-  const auto entry = at == std::string::npos ? "" : params.substr(at + of_driver.size());
-  const auto key = entry.substr(0, entry.find('/'));
-  if (!pointer.ends_with(suffix) || string_at(pointer).empty()
-      || (entry.empty() ? !params.ends_with("/params") : entry != key + "/value")
-      || string_at(params + "/subworkflow_id/value") != child_id)
-    return bad_request(fmt::format(
-      "the pin [{:.200}] is not the version of a step that calls [{:.200}]", pointer, child_id));
-  return entry.empty() ? string_at(params.substr(0, params.rfind('/')) + "/id")
-                       : string_at(params.substr(0, at) + "/id") + "/" + key;
-}
-
 /// Whether the workflow or one of its triggers declares the param, so that an environment's value
 /// for it would replace something.
 bool declares_environment_param(const model::workflow& definition, const std::string& name) {
@@ -125,7 +85,7 @@ public:
     : draft_(draft),
       documents_(draft.manifest.documents),
       owner_(model::project_owner(draft.target.full_name())),
-      undeclared_params_(draft.project_file.environment_params) {}
+      undeclared_params_(draft.project_file.required_params) {}
 
   /// Reads all documents, and adds the leftovers of `previous`. There are two rounds: first the
   /// templates, including those that are left over, and then everything else.
@@ -207,9 +167,8 @@ private:
           draft_.reject(index, ok.error());
   }
 
-  /// Rejects a name in the project file's `environment_params` that no workflow or template
-  /// declares. With a misspelled or renamed param, environments would run with production's
-  /// default.
+  /// Rejects a param of the classes that no workflow or template declares. With a misspelled or
+  /// renamed param, environments would run with production's default.
   void reject_undeclared_params() {
     for (const auto& entry : draft_.templates)
       if (const auto* own
@@ -309,9 +268,6 @@ private:
   }
 
   status read_object(manifest_document& document, engine::project_object& object) {
-    if (!document.pins.empty()
-        && (!document.is_json || document.kind != engine::object_kind::workflow))
-      return bad_request("only a workflow in JSON can have pins");
     switch (document.kind) {
       case engine::object_kind::job_template:
         return read_template(document, object);
@@ -450,28 +406,18 @@ private:
                                        object.definition.emplace<model::source>(std::move(source)));
   }
 
-  result<model::workflow_create_request> read_json_request(const manifest_document& document,
-                                                           const engine::template_reader& templates,
-                                                           engine::project_object& object,
-                                                           std::vector<dsl::mistake>& hints) const {
+  static result<model::workflow_create_request>
+  read_json_request(const manifest_document& document, const engine::template_reader& templates,
+                    std::vector<dsl::mistake>& hints) {
     auto body = TUTTI_TRY(model::parse_text(document.text));
-    for (const auto& [pointer, child_id] : document.pins) {
-      const auto step_id = TUTTI_TRY(step_of_pin(body, pointer, child_id));
-      const auto child
-        = TUTTI_TRY(names_.stored_id(draft_.environment.name, draft_.stored_name(child_id)));
-      // If runs are pinned to their deployment, they find the child's version there instead.
-      if (!draft_.pins_runs() && takes_workflow(draft_, child_id))
-        object.pins.set(step_id, child);
-    }
-    TUTTI_TRY(expand_json_definition(body, templates, hints));
-    return model::from_json<model::workflow_create_request>(body);
+    return read_json_definition(std::move(body), templates, hints);
   }
 
   /// Without a server, the templates of other projects are assumed to exist.
   result<model::workflow_create_request> read_yaml_request(const manifest_document& document,
                                                            const engine::template_reader& templates,
                                                            std::vector<dsl::mistake>& hints) const {
-    if (draft_.stored_templates || !edition_of_document(document).checks_templates)
+    if (draft_.stored_templates || !is_strict_yaml(document.text))
       return read_yaml_with_templates(document.text, templates, hints);
     const auto type_of = [&](std::string_view name, std::string_view version) {
       if (const auto own = templates(name, version); own && *own && (*own)->definition)
@@ -491,13 +437,10 @@ private:
         document.uses_templates = true;
       return found;
     };
-    auto body = TUTTI_TRY(document.is_json ? read_json_request(document, templates, object, hints)
+    auto body = TUTTI_TRY(document.is_json ? read_json_request(document, templates, hints)
                                            : read_yaml_request(document, templates, hints));
     auto source = TUTTI_TRY(take_version_source(
       document.is_json ? std::string_view{} : document.text, std::nullopt, body));
-    if (auto note = take_edition_note(document.is_json ? std::string_view{} : document.text, body);
-        !note.empty())
-      draft_.edition_notes.emplace(document.path, std::move(note));
     if (const auto* written = draft_.manifest.sources.find(document.source_digest))
       source = engine::version_source{.language = document.is_json ? "python" : "yaml",
                                       .text = *written};
@@ -534,7 +477,7 @@ private:
     push.deployed.emplace().mark = {.project = draft_.target.project,
                                     .path = document.path,
                                     .source_url = source_link(draft_.project_file.source_url, git)};
-    push.deployed->mark.pins_runs = edition_of_document(document).pins_runs;
+    push.deployed->mark.pins_runs = true;
     TUTTI_TRY(engine::adapt_to_environment(draft_.environment, push.request, own_templates()));
     TUTTI_TRY(name_deployed_workflow(draft_, names_, push.request.workflow, object));
     std::erase_if(undeclared_params_, [&](const auto& name) {
@@ -548,7 +491,7 @@ private:
   std::vector<manifest_document>& documents_;
   std::string owner_;
   engine::workflow_names names_{draft_.rows};
-  std::vector<std::string> undeclared_params_; ///< those of `environment_params` not yet found
+  std::vector<std::string> undeclared_params_; ///< those of the classes that are not yet found
   /// The file that defines each object. The key is the kind, the stored name, and whether the
   /// object is skipped because it is for other targets.
   std::map<std::tuple<engine::object_kind, std::string, bool>, std::string> paths_;
@@ -557,7 +500,7 @@ private:
 } // namespace
 
 void read_documents(deployment_draft& draft, const deployment_manifest& previous, bool prunes) {
-  auto file = dsl::read_project_file(draft.manifest.project_file);
+  auto file = dsl::read_project_file(draft.manifest.project_file, draft.is_stored);
   if (!file)
     return draft.reject(dsl::project_file_name, file.error());
   if (draft.target.project.empty())

@@ -31,15 +31,12 @@ struct deployment_draft {
   std::optional<error> failure{};
   std::size_t memory_max = deployment_memory_max(); ///< in bytes
   std::size_t memory = 0;
-  bool is_published = true; ///< false until all members speak protocol 6
+  bool is_stored = false; ///< a rollback or a promotion, which reads the files of a deployment
   bool is_rollback = false;
   bool is_editor = true; ///< false for the dry run of a caller who may only view the target
-  std::vector<std::string> warnings{};                ///< those that belong to no changed object
-  std::map<std::string, std::string> edition_notes{}; ///< by the path of a file without an edition
+  std::vector<std::string> warnings{}; ///< those that belong to no changed object
   std::vector<deployment_consequence> consequences{};
   std::map<consequence_kind, std::ptrdiff_t> consequence_counts{}; ///< also of those not listed
-
-  bool pins_runs() const { return is_published && project_file.defaults.pins_runs; }
 
   /// Over the budget, rejects the object and returns false.
   bool charge_memory(std::size_t index, std::size_t bytes);

@@ -87,17 +87,9 @@ result<manifest_document> read_manifest_document(const boost::json::value& value
                        + ".path must be a path below the project file, such as flows/daily.yaml");
   if (format != "yaml" && format != "json")
     return bad_request(where + ".format must be yaml or json");
-  manifest_document document{.path = path,
-                             .is_json = format == "json",
-                             .text = manifest_string(value, "text")};
-  if (const auto* pins = value.get_object().if_contains("pins"))
-    for (const auto& pin : pins->get_array()) {
-      TUTTI_TRY(check_manifest_fields(pin, where + ".pins[]",
-                                      {{"pointer", kind::string, true},
-                                       {"workflow_id", kind::string, true}}));
-      document.pins.set(manifest_string(pin, "pointer"), manifest_string(pin, "workflow_id"));
-    }
-  return document;
+  return manifest_document{.path = path,
+                           .is_json = format == "json",
+                           .text = manifest_string(value, "text")};
 }
 
 /// Attaches the source files, such as the Python file that generated a workflow, to the documents
@@ -219,13 +211,9 @@ void reopen_manifest(deployment_manifest& manifest, engine::deployment_action ac
   });
   if (action == engine::deployment_action::rollback)
     manifest.ignored.clear();
-  // Reset each action to `create`; the comparison with the server finds the real one. A leftover
-  // with pinned subworkflow versions is kept as it is instead, because those subworkflows may have
-  // changed between its own deployment and the one that is applied again.
+  // Reset each action to `create`; the comparison with the server finds the real one.
   for (auto& document : manifest.documents)
-    document.action = document.is_leftover && !document.pins.empty()
-                        ? engine::object_action::keep
-                        : engine::object_action::create;
+    document.action = engine::object_action::create;
 }
 
 } // namespace tutti::http

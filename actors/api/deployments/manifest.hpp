@@ -18,8 +18,7 @@ struct manifest_document {
   std::string path{};
   bool is_json = false;
   std::string text{};
-  ordered_map<std::string> pins{}; ///< workflow IDs by JSON pointer
-  std::string source_digest{};     ///< a key of `sources`; may be empty
+  std::string source_digest{}; ///< a key of `sources`; may be empty
   // The server sets the rest.
   engine::object_kind kind = engine::object_kind::workflow;
   std::string name{};
@@ -32,15 +31,14 @@ struct manifest_document {
   template <class Self = manifest_document>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "path", &Self::path), field(2, "is_json", &Self::is_json),
-                      field(3, "text", &Self::text), field(4, "pins", &Self::pins),
-                      field(5, "source_digest", &Self::source_digest),
-                      field(6, "kind", &Self::kind), field(7, "name", &Self::name),
-                      field(8, "action", &Self::action),
-                      field(9, "is_leftover", &Self::is_leftover),
-                      field(10, "bundles", &Self::bundles),
-                      field(11, "uses_templates", &Self::uses_templates),
-                      field(12, "deployed_digest", &Self::deployed_digest));
+    // Stored documents may have the number 4, which is never used again.
+    return field_list(
+      field(1, "path", &Self::path), field(2, "is_json", &Self::is_json),
+      field(3, "text", &Self::text), field(5, "source_digest", &Self::source_digest),
+      field(6, "kind", &Self::kind), field(7, "name", &Self::name),
+      field(8, "action", &Self::action), field(9, "is_leftover", &Self::is_leftover),
+      field(10, "bundles", &Self::bundles), field(11, "uses_templates", &Self::uses_templates),
+      field(12, "deployed_digest", &Self::deployed_digest));
   }
 };
 

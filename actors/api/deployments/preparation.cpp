@@ -15,8 +15,6 @@
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/definition/environment_settings.hpp"
 #include "runtime/engine/messages/deployment_reasons.hpp"
-#include "runtime/engine/messages/protocol.hpp"
-#include "runtime/engine/rules/protocol/message_protocol.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/stored.hpp"
 #include "runtime/plans/deployment_drift.hpp"
@@ -38,8 +36,7 @@
 //
 // The *target* is production or one environment of the project, and `base` is its latest
 // deployment, on which the plan depends. The *manifest* has the text of all files. A *leftover* is
-// an object of an earlier deployment whose file is gone. `is_published` is false while some members
-// run a release before protocol 6, which rules out the newer features.
+// an object of an earlier deployment whose file is gone.
 namespace tutti::http {
 
 namespace {
@@ -70,18 +67,6 @@ void warn_about_changed_ids(deployment_draft& draft) {
   }
 }
 
-/// The notes of the files without an edition that the target gets for the first time.
-boost::json::array first_edition_notes(const deployment_draft& draft) {
-  auto notes = draft.edition_notes;
-  for (const auto& document : draft.manifest.documents)
-    if (document.action != engine::object_action::create)
-      notes.erase(document.path);
-  boost::json::array out;
-  for (const auto& [path, note] : notes)
-    out.emplace_back(fmt::format("{}: note: {}", path, note));
-  return out;
-}
-
 class deployment_preparation {
 public:
   deployment_preparation(const api_deps& deps, const request& req,
@@ -97,8 +82,7 @@ public:
              .stored_templates = engine::views::templates_of(deps.rows),
              .language = deps.language.get(),
              .rows = &deps.rows,
-             .is_published = base.is_published || !deps.protocol
-                             || deps.protocol() >= engine::protocol_6,
+             .is_stored = options.action != engine::deployment_action::deploy,
              .is_rollback = options.action == engine::deployment_action::rollback,
              .is_editor = !options.is_dry_run
                           || may(req, {access::role::edit, access::resource::project,
@@ -112,7 +96,6 @@ public:
 
   result<prepared_deployment> run() {
     TUTTI_TRY(read_draft());
-    TUTTI_TRY(draft_.is_published ? unit{} : reject_what_older_members_lack());
     TUTTI_TRY(compare_deployment(deps_, req_, draft_));
     TUTTI_TRY(draft_.failure ? unit{} : find_consequences());
     auto changes = TUTTI_TRY(check_deployment(deps_, req_, draft_));
@@ -124,8 +107,6 @@ public:
     entry_.counts = count_actions(draft_.manifest);
     prepared_deployment prepared{target_json(options_.target), {}};
     auto& response = prepared.response;
-    if (auto notes = first_edition_notes(draft_); !notes.empty())
-      response["notes"] = std::move(notes);
     response["status"] = "PLANNED";
     if (!options_.is_dry_run) {
       if (needs_allow_breaking() && !options_.allows_breaking)
@@ -149,37 +130,8 @@ public:
   }
 
 private:
-  /// Rejects the files that need protocol 6. A single push gets that check when it is sent, but a
-  /// deployment wraps its writes in batches, which hide them from it.
-  status reject_what_older_members_lack() {
-    const error too_new{ec::conflict, "this file uses a feature that not all nodes support yet; "
-                                      "deploy it when all members are upgraded"};
-    if (!draft_.project_file.alerts.empty() || !draft_.project_file.calendars.empty())
-      draft_.reject(dsl::project_file_name, too_new);
-    for (std::size_t index = 0; index < draft_.objects.size(); ++index) {
-      const auto& definition = draft_.objects[index].definition;
-      engine::message_ptr write;
-      if (const auto* push = std::get_if<engine::packed_push>(&definition))
-        write = engine::make_message(TUTTI_TRY(push->unpack()));
-      else if (const auto* own = std::get_if<model::job_template>(&definition))
-        write = engine::make_message(engine::put_job_template{*own});
-      else if (const auto* signal = std::get_if<model::signal_declaration>(&definition))
-        write = engine::make_message(engine::declare_signal{.declaration = *signal});
-      if (write && engine::protocol_of(*write) >= engine::protocol_6)
-        draft_.reject(index, too_new);
-    }
-    return unit{};
-  }
-
   status find_consequences() {
     const auto updates_queues = options_.queued != engine::queue_action::keep;
-    if (!draft_.is_published && updates_queues)
-      return error{
-        ec::conflict,
-        "cannot move or stop queued runs until all members are upgraded; deploy without --queued"};
-    if (!draft_.is_published && draft_.project_file.defaults.pins_runs)
-      draft_.warnings.emplace_back("runs are not pinned to this deployment, because the cluster is "
-                                   "being upgraded; deploy again after the upgrade");
     TUTTI_TRY(add_calendar_warnings(deps_, draft_));
     classes_ = TUTTI_TRY(plan_class_update(deps_, options_.target, environments_));
     TUTTI_TRY(
@@ -235,8 +187,7 @@ private:
   }
 
   bool needs_allow_breaking() const {
-    return draft_.project_file.defaults.protects_dependents
-           && draft_.consequence_counts.contains(consequence_kind::broken_dependent);
+    return draft_.consequence_counts.contains(consequence_kind::broken_dependent);
   }
 
   error breaking_error() const {
@@ -258,7 +209,7 @@ private:
       options_.action == engine::deployment_action::deploy ? sent_manifest() : earlier_manifest());
     const auto previous = TUTTI_TRY(read_stored_manifest(rows_, project_, base_));
     draft_.manifest = std::move(manifest);
-    environments_ = TUTTI_TRY(environments_in_file(deps_, draft_.manifest.project_file));
+    environments_ = environments_in_file(draft_.manifest.project_file, draft_.is_stored);
     // Only read the environment for now. `store` creates it when nothing can fail any more.
     TUTTI_TRY(open_target(true));
     ignores_the_same_ = draft_.manifest.ignored == previous.ignored
@@ -270,7 +221,7 @@ private:
     const auto allows_others = options_.action == engine::deployment_action::rollback
                                || draft_.project_file.name.empty();
     if (const auto ok = engine::check_environment_values(
-          draft_.environment, draft_.project_file.environment_params, allows_others);
+          draft_.environment, draft_.project_file.required_params, allows_others);
         !ok)
       draft_.reject(dsl::project_file_name, ok.error());
     if (draft_.objects.size() > 2 * manifest_documents_max)
@@ -426,9 +377,9 @@ private:
   /// is nothing to do, the response is `base` with the status `UNCHANGED` instead.
   status store(prepared_deployment& prepared) {
     constexpr std::int64_t manifest_max_bytes = std::int64_t{16} << 20U;
-    entry_.is_published = draft_.is_published;
+    entry_.is_published = true;
     if (!engine::has_writes(draft_.objects, options_.queued) && classes_.batch.writes.empty()
-        && repeats_base() && (base_.is_published || !draft_.pins_runs())) {
+        && repeats_base() && base_.is_published) {
       prepared.response = deployment_json(project_, base_);
       prepared.response["status"] = "UNCHANGED";
       return open_target(false);
@@ -443,15 +394,15 @@ private:
           manifest_max_bytes >> 20U)};
     const auto manifest = TUTTI_TRY(deps_.blobs->store_bytes(scope, bytes));
     entry_.manifest = manifest.sha256;
-    auto batches = TUTTI_TRY(engine::deployment_batches(
-      std::move(draft_.objects), {.target = options_.target,
-                                  .number = draft_.is_published ? entry_.number : 0,
-                                  .shards = deps_.rows.shards,
-                                  .author = entry_.author,
-                                  .now = deps_.now(),
-                                  .pins_runs = draft_.pins_runs(),
-                                  .oldest_in_use = oldest_in_use_,
-                                  .queued = options_.queued}));
+    auto batches = TUTTI_TRY(
+      engine::deployment_batches(std::move(draft_.objects), {.target = options_.target,
+                                                             .number = entry_.number,
+                                                             .shards = deps_.rows.shards,
+                                                             .author = entry_.author,
+                                                             .now = deps_.now(),
+                                                             .pins_runs = true,
+                                                             .oldest_in_use = oldest_in_use_,
+                                                             .queued = options_.queued}));
     if (!classes_.batch.writes.empty())
       batches.push_back(classes_.batch);
     for (auto& batch : batches) {

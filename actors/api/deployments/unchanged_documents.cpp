@@ -6,9 +6,9 @@
 
 // Lets a large deployment skip parsing the workflows that have not changed. That is safe only if
 // the same text must give the same result, and that result is still in place. So the project file,
-// the environment and the templates must be unchanged, the workflow must use no template and no
-// pin, and its stored version must be the one that the previous deployment wrote. In any doubt, the
-// document is parsed.
+// the environment and the templates must be unchanged, the workflow must use no template, and
+// its stored version must be the one that the previous deployment wrote. In any doubt, the document
+// is parsed.
 namespace tutti::http {
 
 namespace {
@@ -30,15 +30,9 @@ unchanged_documents::unchanged_documents(const deployment_draft& draft,
       || draft.manifest.project_file != previous.project_file
       || template_texts_of(draft.manifest) != template_texts_of(previous))
     return;
-  // A workflow to which another one is pinned is parsed too, like the one that has the pin.
-  std::set<std::string_view> pinned;
-  for (const auto& document : draft.manifest.documents)
-    for (const auto& pin : document.pins)
-      pinned.insert(pin.second);
   // A template from outside the project can change what the same text means.
   for (const auto& document : previous.documents)
-    if (!document.deployed_digest.empty() && !document.is_leftover && !document.uses_templates
-        && document.pins.empty() && !pinned.contains(document.name))
+    if (!document.deployed_digest.empty() && !document.is_leftover && !document.uses_templates)
       by_text_.emplace(document.text, &document);
 }
 
@@ -48,7 +42,7 @@ const manifest_document* unchanged_documents::find(const manifest_document& docu
     return nullptr;
   const auto& before = *found->second;
   if (document.path != before.path || document.is_json != before.is_json
-      || document.source_digest != before.source_digest || !document.pins.empty())
+      || document.source_digest != before.source_digest)
     return nullptr;
   // If the row cannot be read, parse the document. The comparison with the server reports the
   // error.
@@ -58,7 +52,9 @@ const manifest_document* unchanged_documents::find(const manifest_document& docu
   const auto& state = **row;
   const auto& mark = state.deployed;
   const std::string owner = state.snapshot.properties.owner.value_or(model::user{}).name;
-  const auto is_current = mark && !mark->is_retired && mark->version == state.latest_version
+  // A version without `pins_runs` may lack today's defaults of a push.
+  const auto is_current = mark && mark->pins_runs && !mark->is_retired
+                          && mark->version == state.latest_version
                           && mark->digest == before.deployed_digest
                           && owner == model::project_owner(draft_.target.full_name());
   return is_current ? &before : nullptr;

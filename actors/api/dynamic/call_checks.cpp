@@ -81,10 +81,11 @@ result<model::workflow_create_request>
 parse_call_steps(const api_deps& deps, const std::string& workflow_id, boost::json::array steps) {
   boost::json::value body;
   auto& workflow = body.emplace_object()["workflow"].emplace_object();
-  workflow["tutti"] = 1;
+  workflow["tutti"] = 2;
   workflow["id"] = workflow_id;
   workflow["steps"] = std::move(steps);
   std::vector<dsl::mistake> hints;
+  // A call gets no defaults of a push. The SDK in the bundle of its version writes those.
   TUTTI_TRY(expand_json_definition(body, engine::views::templates_of(deps.rows), hints));
   return model::from_json<model::workflow_create_request>(body);
 }

@@ -6,7 +6,6 @@
 #include "runtime/dsl/project_file.hpp"
 #include "runtime/engine/bookkeeping/share/project_limits.hpp"
 #include "runtime/engine/entities/record/state.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/stored.hpp"
@@ -51,18 +50,13 @@ bool needs_no_class(const model::project& environment,
 
 } // namespace
 
-result<model::declared_environments> environments_in_file(const api_deps& deps,
-                                                          std::string_view project_file) {
-  const auto file = dsl::read_project_file(project_file);
-  if (!file
-      || (file->environments.empty()
-          && (!file->defaults.has_personal_trials || is_before_protocol_6(deps))))
-    return model::declared_environments{};
-  if (is_before_protocol_6(deps))
-    return engine::not_all_know();
-  return model::declared_environments{.classes = file->environments,
-                                      .required_params = file->environment_params,
-                                      .has_personal_trials = file->defaults.has_personal_trials};
+model::declared_environments environments_in_file(std::string_view project_file, bool is_stored) {
+  const auto file = dsl::read_project_file(project_file, is_stored);
+  if (!file)
+    return {};
+  return {.classes = file->environments,
+          .required_params = file->required_params,
+          .has_personal_trials = true};
 }
 
 result<class_update> plan_class_update(const api_deps& deps,

@@ -10,9 +10,8 @@
 /// What a deployment does with the classes in its project file. The functions may block.
 namespace tutti::http {
 
-/// Empty if the file has errors. Fails if it has classes, and not all nodes could apply them.
-result<model::declared_environments> environments_in_file(const api_deps& deps,
-                                                          std::string_view project_file);
+/// Empty if the file has errors.
+model::declared_environments environments_in_file(std::string_view project_file, bool is_stored);
 
 struct class_update {
   engine::deployment_batch batch{};

@@ -5,7 +5,6 @@
 #include "actors/shard/records/record_store.hpp"
 #include "runtime/engine/definition/environment_settings.hpp"
 #include "runtime/engine/definition/trial.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/stored.hpp"
@@ -49,7 +48,6 @@ change_environment(const api_deps& deps, const request& req, const std::string& 
     auto record = TUTTI_TRY(row ? model::decode<model::project>(row->value) : model::project{});
     record.declared
       = TUTTI_TRY(actors::read_declared_environments(*deps.records, model::base_project_of(name)));
-    record.is_before_protocol_6 = is_before_protocol_6(deps);
     const auto is_changed = TUTTI_TRY(change(record));
     if (!is_changed)
       return model::with_class_settings(std::move(record));
@@ -73,8 +71,6 @@ result<model::project> require_environment(const api_deps& deps, const std::stri
   auto record = valid ? actors::require_project(*deps.records, name) : valid.error();
   if (record && record->deleting && for_change)
     return environment_is_deleting(name);
-  if (record)
-    record->is_before_protocol_6 = is_before_protocol_6(deps);
   return record;
 }
 
@@ -107,10 +103,6 @@ result<model::project> open_environment(const api_deps& deps, const request& req
 
 std::string personal_environment(const request& req, std::string_view project) {
   return std::string{project} + "@" + model::personal_environment_name(req.user);
-}
-
-bool is_before_protocol_6(const api_deps& deps) {
-  return deps.protocol && deps.protocol() < engine::protocol_6;
 }
 
 result<model::project> close_environment(const api_deps& deps, const request& req,

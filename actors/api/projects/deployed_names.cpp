@@ -40,11 +40,6 @@ status name_deployed_workflow(const deployment_draft& draft, engine::workflow_na
   return unit{};
 }
 
-bool takes_workflow(const deployment_draft& draft, const std::string& plain_id) {
-  return draft.target.environment.empty() || draft.project_file.defaults.copies_adopted_workflows
-         || check_project_prefix(draft.target.project, plain_id);
-}
-
 status check_deployed_name(const api_deps& deps, deployment_draft& draft, std::size_t index) {
   const auto& document = draft.manifest.documents[index];
   auto& object = draft.objects[index];
@@ -56,15 +51,8 @@ status check_deployed_name(const api_deps& deps, deployment_draft& draft, std::s
           && document.kind != engine::object_kind::source))
     return unit{};
   const auto owner = TUTTI_TRY(owner_in_production(deps, document));
-  if (owner == model::project_owner(project)) {
-    if (document.kind == engine::object_kind::workflow && !takes_workflow(draft, document.name)) {
-      object.action = engine::object_action::skip;
-      object.warnings.emplace_back(
-        "its ID is outside the prefix of the project, so the environment runs production's "
-        "version as a trial, and does not test this file; set edition: 2 in tutti.yaml");
-    }
+  if (owner == model::project_owner(project))
     return unit{};
-  }
   if (draft.is_rollback && is_production && model::project_of_owner(owner)) {
     object.action = engine::object_action::skip;
     object.warnings = {fmt::format("it has moved to [{}], so the rollback leaves it alone", owner)};

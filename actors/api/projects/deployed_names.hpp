@@ -11,9 +11,6 @@ namespace tutti::http {
 status name_deployed_workflow(const deployment_draft& draft, engine::workflow_names& names,
                               model::workflow& definition, engine::project_object& object);
 
-/// False if the target is an environment that gets no copy of the workflow.
-bool takes_workflow(const deployment_draft& draft, const std::string& plain_id);
-
 /// A name is under the prefix of the project, or its object was moved into the project. A rollback
 /// skips a workflow that has moved to another project since.
 status check_deployed_name(const api_deps& deps, deployment_draft& draft, std::size_t index);

@@ -8,6 +8,7 @@
 #include "actors/http/errors.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/engine/definition/trial.hpp"
+#include "runtime/engine/rules/params/template_link.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/trial_ids.hpp"
 #include "runtime/model/validate.hpp"
@@ -131,7 +132,9 @@ result<engine::start_trial> make_probe(const api_deps& deps, const request& req,
     workflow["params"] = *workflow_params;
   workflow["jobs"].emplace_array().emplace_back(object{{"job", std::move(job)}});
   auto definition = TUTTI_TRY(
-    dsl::read_workflow(model::to_text(object{{"tutti", 1}, {"workflow", std::move(workflow)}})));
+    dsl::read_workflow(model::to_text(object{{"tutti", 2}, {"workflow", std::move(workflow)}})));
+  TUTTI_TRY(engine::link_templates(definition.workflow,
+                                   {.find = templates_in_environment(deps, req.environment)}));
   TUTTI_TRY(place_pushed(deps, req, definition, true));
   engine::start_trial trial{.is_probe = true};
   trial.request = engine::as_trial(std::move(definition), req.user, engine::probe_lifetime_ms);

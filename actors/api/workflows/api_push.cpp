@@ -65,11 +65,8 @@ result<workflow_create_request> from_json_body(const api_deps& deps, const reque
   auto body = read_json_body(sent, "WorkflowCreateRequest");
   if (!body)
     return body.error();
-  TUTTI_TRY(expand_json_definition(*body, templates_in_environment(deps, sent.environment), hints));
-  auto parsed = model::from_json<workflow_create_request>(*body);
-  if (!parsed)
-    return body_error(parsed.error());
-  return parsed;
+  return read_json_definition(*std::move(body), templates_in_environment(deps, sent.environment),
+                              hints, body_error);
 }
 
 /// `WorkflowCreateResponse`.
@@ -130,7 +127,6 @@ struct submission {
   /// Only with a plan: the steps with the subworkflow IDs as they were written.
   std::optional<std::vector<model::step>> planned_steps{};
   std::vector<std::string> template_warnings{};
-  std::string edition_note{};
 };
 
 using verdict_use = void (*)(submission&, push_verdict);
@@ -194,7 +190,6 @@ result<workflow_create_request> read_submitted(submission& x) {
     = TUTTI_TRY(link_pushed(body.workflow, x.yaml ? x.asked.body : std::string_view{},
                             {.find = templates_in_environment(*x.deps, x.asked.environment),
                              .language = x.deps->language.get()}));
-  x.edition_note = take_edition_note(x.yaml ? x.asked.body : std::string_view{}, body);
   // A client cannot find these itself, and the CLI prints only its own hints.
   for (const auto& hint : x.hints)
     if (hint.reason == error_reason::template_not_found)
@@ -265,20 +260,16 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
                    [x, then] { then(*x, std::move(x->verdict)); }});
 }
 
-dsl::scoped_warnings warnings_of_steps(const submission& x) {
+std::vector<std::string> warnings_of_steps(const submission& x) {
   if (!x.readable || !x.deps->hook_warnings)
     return {};
   const auto& properties = x.body.properties;
-  dsl::scoped_warnings warnings;
-  auto& out = warnings.messages;
-  out = x.deps->hook_warnings(x.asked, x.body.workflow,
-                              properties && properties->owner ? properties->owner->name : "");
-  warnings.mark(dsl::warning_scope::all_files);
+  auto out = x.deps->hook_warnings(x.asked, x.body.workflow,
+                                   properties && properties->owner ? properties->owner->name : "");
   std::ranges::move(approver_warnings(x.asked, x.body), std::back_inserter(out));
   std::ranges::move(identity_warnings(*x.deps, x.body.workflow), std::back_inserter(out));
   if (!x.owner_warning.empty())
     out.push_back(x.owner_warning);
-  warnings.mark(dsl::warning_scope::strict_format);
   out.insert(out.end(), x.template_warnings.begin(), x.template_warnings.end());
   std::ranges::move(provider_warnings(*x.deps, x.body), std::back_inserter(out));
   if (const auto& calendar = x.body.workflow.calendar)
@@ -290,7 +281,7 @@ dsl::scoped_warnings warnings_of_steps(const submission& x) {
                     std::back_inserter(out));
   if (!x.ids.warning.empty())
     out.push_back(x.ids.warning);
-  return warnings;
+  return out;
 }
 
 /// Warnings that fail no strict validation, because a grant or another push may still follow.
@@ -347,7 +338,7 @@ void add_push_advice(checked_push& push, const submission& sent, const json::val
   warnings = dsl::dropped_triggers(sent.stored, pushed);
   for (auto& x : dsl::reactivated_triggers(sent.stored, pushed))
     warnings.push_back(std::move(x));
-  std::ranges::move(warnings_of_steps(sent).messages, std::back_inserter(warnings));
+  std::ranges::move(warnings_of_steps(sent), std::back_inserter(warnings));
   std::ranges::move(notes_of_push(sent), std::back_inserter(warnings));
   std::ranges::move(missing_secrets(sent), std::back_inserter(warnings));
   const auto unserved = unserved_types(*sent.deps, sent.body.workflow);
@@ -405,7 +396,6 @@ std::string replacement_note(const submission& sent) {
          + ". If that is another workflow, give this one its own ID, and push both again";
 }
 
-/// The note on the edition is only for the first push of a file.
 json::array push_notes(const submission& sent) {
   json::array notes;
   // Maestro's clients get Maestro's response.
@@ -414,8 +404,6 @@ json::array push_notes(const submission& sent) {
   const auto replacement = replacement_note(sent);
   if (!replacement.empty())
     notes.emplace_back(replacement);
-  if (!sent.edition_note.empty() && (sent.stored.is_null() || !replacement.empty()))
-    notes.emplace_back(sent.edition_note);
   return notes;
 }
 
@@ -525,29 +513,11 @@ json::value details_json(const submission& x, const push_verdict& verdict,
     out["warnings"].get_array().emplace_back(warning);
   if (!retention_warning.empty())
     out["warnings"].get_array().emplace_back(retention_warning);
-  for (const auto& warning : warnings_of_steps(x).messages)
+  for (const auto& warning : warnings_of_steps(x))
     out["warnings"].as_array().emplace_back(warning);
   for (const auto& warning : notes_of_push(x))
     out["warnings"].as_array().emplace_back(warning);
   return out;
-}
-
-void add_validation_warnings(json::object& response, dsl::scoped_warnings warnings,
-                             const std::string& retention_warning) {
-  // A released CLI fails a strict validation for each entry of `warnings`.
-  auto& messages = warnings.messages;
-  if (const auto later = messages.begin() + std::ssize(warnings.scopes); later != messages.end())
-    response["edition_2_warnings"] = json::array(later, messages.end());
-  messages.resize(warnings.scopes.size());
-  if (!retention_warning.empty())
-    warnings.messages.push_back(retention_warning);
-  warnings.mark(dsl::warning_scope::all_files);
-  if (warnings.messages.empty())
-    return;
-  response["warnings"] = json::value_from(warnings.messages);
-  auto& scopes = response["warning_scopes"].emplace_array();
-  for (const auto scope : warnings.scopes)
-    scopes.emplace_back(dsl::warning_scope_names.at(static_cast<std::size_t>(scope)));
 }
 
 response with_dangling_names(const submission& sent, json::value body) {
@@ -591,7 +561,11 @@ void validate(submission& x, push_verdict verdict) {
   auto answer = model::to_json(event);
   if (auto hints = x.yaml ? hints_json(x) : json::array{}; !hints.empty())
     answer.get_object()["hints"] = std::move(hints);
-  add_validation_warnings(answer.get_object(), warnings_of_steps(x), *retention_warning);
+  auto warnings = warnings_of_steps(x);
+  if (!retention_warning->empty())
+    warnings.push_back(*retention_warning);
+  if (!warnings.empty())
+    answer.get_object()["warnings"] = json::value_from(warnings);
   if (const auto notes = notes_of_push(x); !notes.empty())
     answer.get_object()["notes"] = json::value_from(notes);
   to(with_dangling_names(x, std::move(answer)));

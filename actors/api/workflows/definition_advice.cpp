@@ -27,9 +27,8 @@
 // This file produces the hints and errors that the author of a definition sees, so that the command
 // line and the editor say the same. A hint is about something that is valid but probably not meant,
 // such as a duration that Maestro's rules read differently, or a start time that daylight saving
-// skips. Each hint has a scope, which decides in which formats strict validation fails on it, so
-// that a new hint does not break existing files. Errors keep Maestro's wording in the API. Here
-// they get their position in the YAML, and then plain wording.
+// skips. Strict validation fails on each hint that is no note. Errors keep Maestro's wording in the
+// API. Here they get their position in the YAML, and then plain wording.
 namespace tutti::http {
 
 namespace {
@@ -123,34 +122,28 @@ std::vector<dsl::mistake> in_plain_words(std::vector<dsl::mistake> mistakes) {
   return mistakes;
 }
 
-/// The hints that fail strict validation. Each `mark` gives the hints since the previous one their
-/// scope, which says in which files they do. One more hint in a released scope would make existing
-/// files fail, so add a new hint to `located_hints` instead.
-dsl::scoped_warnings released_hints(const model::workflow_create_request& request,
-                                    const params::expression_evaluator& language) {
+/// The hints that fail strict validation.
+sentences strict_hints(const model::workflow_create_request& request,
+                       const params::expression_evaluator& language) {
   const auto& workflow = request.workflow;
-  dsl::scoped_warnings out{unknown_names(workflow, language, dsl::mistake_limit)};
-  const auto add = [&](const sentences& more) {
-    out.messages.insert(out.messages.end(), more.begin(), more.end());
-  };
+  auto out = unknown_names(workflow, language, dsl::mistake_limit);
+  const auto add = [&](const sentences& more) { out.insert(out.end(), more.begin(), more.end()); };
   const auto files = engine::check_file_params(workflow);
   add(params::shadowing_hints(workflow, language, dsl::mistake_limit));
   add(unreadable_steps(workflow, dsl::mistake_limit));
   add(engine::validator_hints(workflow));
   add(files.warnings);
-  hint_at_time("workflow.timeout", workflow.timeout, out.messages);
-  hint_at_steps(workflow.steps, out.messages);
+  hint_at_time("workflow.timeout", workflow.timeout, out);
+  hint_at_steps(workflow.steps, out);
   if (workflow.time_triggers) {
-    hint_at_triggers(*workflow.time_triggers, out.messages);
-    hint_at_dates(workflow, out.messages);
+    hint_at_triggers(*workflow.time_triggers, out);
+    hint_at_dates(workflow, out);
   }
-  out.mark(dsl::warning_scope::all_files);
   add(files.copy_warnings);
   for (const auto* step : access::all_steps(workflow.steps))
     if (step->type == model::step_type::shell)
-      warn_about_pod_entries(*step, out.messages);
-  out.mark(dsl::warning_scope::strict_format);
-  add_risky_setting_hints(request, true, out);
+      warn_about_pod_entries(*step, out);
+  add(risky_setting_hints(request));
   return out;
 }
 
@@ -163,16 +156,15 @@ std::vector<dsl::mistake> located_hints(const model::workflow_create_request* re
   auto out = of_reader;
   if (!request)
     return out;
-  auto found = released_hints(*request, language);
-  auto& more = found.messages;
+  auto more = strict_hints(*request, language);
+  const auto strict_count = more.size();
   for (auto& note : utc_date_notes(request->workflow))
     if (std::ranges::count(more, note) == 0)
       more.push_back(std::move(note));
-  found.mark(dsl::warning_scope::none);
   more.resize(std::min(more.size(), dsl::hint_limit));
   if (!more.empty())
     for (std::size_t index = 0; auto& hint : dsl::locate(yaml, std::move(more))) {
-      hint.scope = found.scope_at(index++);
+      hint.is_note = index++ >= strict_count;
       out.push_back(std::move(hint));
     }
   return out;

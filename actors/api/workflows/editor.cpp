@@ -2,7 +2,6 @@
 
 #include "actors/http/utf8.hpp"
 #include "runtime/dsl/dsl.hpp"
-#include "runtime/dsl/edition.hpp"
 #include "runtime/dsl/schema.hpp"
 #include "runtime/dsl/strict/schema.hpp"
 #include "runtime/dsl/write.hpp"
@@ -110,22 +109,6 @@ take_version_source(std::string_view yaml, std::optional<written_source> written
     body.extras.erase("tutti_source");
   }
   return source;
-}
-
-std::string take_edition_note(std::string_view yaml, model::workflow_create_request& body) {
-  constexpr std::size_t note_bytes_max = 2000;
-  // The first test saves parsing most files that have an edition.
-  if (!yaml.empty())
-    return yaml.starts_with("tutti:") || dsl::declared_edition(yaml)
-             ? ""
-             : "this file names no edition, so it has edition 1. For the defaults that the manual "
-               "describes, add the line 'tutti: 2' beside 'workflow:'";
-  const auto* field = body.extras.find("tutti_edition_note");
-  if (field == nullptr)
-    return {};
-  const auto note = model::parse_text(field->size() <= note_bytes_max ? *field : "");
-  body.extras.erase("tutti_edition_note");
-  return note && note->is_string() ? std::string{note->get_string()} : std::string{};
 }
 
 void add_editor_routes(route_table& to, const deps_ptr& deps) {

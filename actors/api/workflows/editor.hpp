@@ -17,9 +17,4 @@ result<std::optional<engine::version_source>>
 take_version_source(std::string_view yaml, std::optional<written_source> written,
                     model::workflow_create_request& body);
 
-/// The line that the first push prints for a file without an edition, or an empty string. Only the
-/// Python SDK knows the edition of its files, so a JSON request brings the line in the field
-/// `tutti_edition_note`, which this removes from `body`.
-std::string take_edition_note(std::string_view yaml, model::workflow_create_request& body);
-
 } // namespace tutti::http

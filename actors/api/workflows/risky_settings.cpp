@@ -82,28 +82,16 @@ std::vector<std::string> unitless_age_hints(const std::optional<model::propertie
 
 std::vector<std::string> risky_setting_hints(const model::workflow_create_request& request,
                                              bool checks_schedules) {
-  dsl::scoped_warnings warnings;
-  add_risky_setting_hints(request, checks_schedules, warnings);
-  return std::move(warnings.messages);
-}
-
-void add_risky_setting_hints(const model::workflow_create_request& request, bool checks_schedules,
-                             dsl::scoped_warnings& warnings) {
-  // Each `mark` gives the hints since the previous one their scope.
-  auto& out = warnings.messages;
-  for (auto& hint : unitless_age_hints(request.properties))
-    out.push_back(std::move(hint));
+  auto out = unitless_age_hints(request.properties);
   add_script_hints(request.workflow.steps, out);
   if (checks_schedules && request.workflow.time_triggers)
     add_schedule_hints(*request.workflow.time_triggers, out);
   add_trigger_hints(request.workflow, out);
-  warnings.mark(dsl::warning_scope::all_files);
   add_start_on_hints(request, out);
   add_jitter_hints(request.workflow, out);
   add_capped_setting_hints(request, out);
-  warnings.mark(dsl::warning_scope::strict_format);
   add_date_key_hints(request.workflow, out);
-  warnings.mark(dsl::warning_scope::edition_2);
+  return out;
 }
 
 } // namespace tutti::http

@@ -1,6 +1,5 @@
 #pragma once
 
-#include "runtime/dsl/warning_scope.hpp"
 #include "runtime/model/definition.hpp"
 
 #include <optional>
@@ -17,9 +16,5 @@ std::vector<std::string> unitless_age_hints(const std::optional<model::propertie
 /// that a limit overrides, and with `checks_schedules` triggers that never fire.
 std::vector<std::string> risky_setting_hints(const model::workflow_create_request& request,
                                              bool checks_schedules = true);
-
-/// The same, with their scopes.
-void add_risky_setting_hints(const model::workflow_create_request& request, bool checks_schedules,
-                             dsl::scoped_warnings& warnings);
 
 } // namespace tutti::http

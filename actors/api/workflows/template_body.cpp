@@ -1,6 +1,7 @@
 #include "actors/api/workflows/template_body.hpp"
 
 #include "actors/api/api_parts.hpp"
+#include "runtime/model/push_defaults.hpp"
 #include "runtime/model/step_types/job_templates.hpp"
 
 #include <fmt/format.h>
@@ -27,6 +28,7 @@ result<model::job_template> template_from_body(model::job_template_create_reques
   about.git_info = std::move(body.git_info);
   about.extras = std::move(body.extras);
   made.definition = std::move(body.definition);
+  model::add_push_defaults(*made.definition);
   return made;
 }
 

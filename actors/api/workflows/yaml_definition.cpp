@@ -1,20 +1,20 @@
 #include "actors/api/workflows/yaml_definition.hpp"
 
-#include "runtime/base/error_reasons.hpp"
-#include "runtime/dsl/edition.hpp"
 #include "runtime/dsl/json_forms/expansion.hpp"
 #include "runtime/dsl/places.hpp"
 #include "runtime/dsl/strict/lowering.hpp"
 #include "runtime/dsl/template_reader.hpp"
 #include "runtime/engine/rules/job/file_checks.hpp"
 
+#include <boost/json/value.hpp>
+
 #include <set>
 #include <utility>
 
 // Reads a YAML definition with the knowledge that the `dsl` library lacks: which job types are
-// stored templates, and the engine's rules for file params. A type that is neither built in nor a
-// template is taken for the type of a worker. So a failed or doubtful template lookup is reported,
-// because the step would otherwise wait forever for a worker that does not exist.
+// stored templates, and the engine's rules for file params. In Maestro's format, a type that is
+// neither built in nor a template is taken for the type of a worker. So a failed or doubtful lookup
+// is an error, because the step would otherwise wait forever for a worker that does not exist.
 namespace tutti::http {
 
 namespace {
@@ -41,18 +41,11 @@ result<Request> read_with_template_types(std::string_view yaml, const engine::te
   auto request = read(yaml, type_of, &hints);
   if (unreadable)
     return *unreadable;
-  for (const auto& name : missing) {
-    auto message = "the job template [" + name
-                   + "] was deleted, or has no default version; restore it or set type_version. "
-                     "For a worker of that name, write type: Worker and sub_type";
-    if (dsl::declared_edition(yaml).value_or(dsl::edition{}).checks_templates)
-      return bad_request(std::move(message));
-    hints.push_back({.line = 0,
-                     .column = 0,
-                     .path = {},
-                     .message = std::move(message),
-                     .reason = std::string{error_reason::template_not_found}});
-  }
+  if (!missing.empty())
+    return bad_request(
+      "the job template [" + *missing.begin()
+      + "] was deleted, or has no default version; restore it or set type_version. "
+        "For a worker of that name, write type: Worker and sub_type");
   return request;
 }
 
@@ -91,7 +84,17 @@ status expand_json_definition(boost::json::value& request, const engine::templat
   const auto expand = [&](std::string_view, const dsl::template_lookup& types, auto* found) {
     return dsl::expand_short_forms(request, found, types);
   };
-  return read_with_template_types<unit>("{}", find, hints, expand);
+  return read_with_template_types<unit>({}, find, hints, expand);
+}
+
+result<model::workflow_create_request> read_json_definition(boost::json::value request,
+                                                            const engine::template_reader& find,
+                                                            std::vector<dsl::mistake>& hints,
+                                                            error (*reword)(const error&)) {
+  const auto read = [&](std::string_view, const dsl::template_lookup& types, auto* found) {
+    return dsl::read_json_workflow(std::move(request), found, types, reword);
+  };
+  return read_with_template_types<model::workflow_create_request>({}, find, hints, read);
 }
 
 std::optional<model::step_type> assume_template(std::string_view name,

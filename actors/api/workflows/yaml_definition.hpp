@@ -29,6 +29,11 @@ result<model::job_template_create_request> read_yaml_template(std::string_view y
 status expand_json_definition(boost::json::value& request, const engine::template_reader& find,
                               std::vector<dsl::mistake>& hints);
 
+/// `dsl::read_json_workflow` with these templates.
+result<model::workflow_create_request>
+read_json_definition(boost::json::value request, const engine::template_reader& find,
+                     std::vector<dsl::mistake>& hints, error (*reword)(const error&) = nullptr);
+
 /// Where the templates are not known: takes each type that is not built in for one.
 std::optional<model::step_type> assume_template(std::string_view name, std::string_view version);
 

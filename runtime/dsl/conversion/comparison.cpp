@@ -40,6 +40,17 @@ bool is_code_param(std::string_view path) {
          && std::ranges::any_of(endings, [&](std::string_view end) { return path.ends_with(end); });
 }
 
+/// Whether only the strict format gives a step or a param this field.
+bool is_strict_mark(std::string_view name) {
+  return name == model::step_types::strict_code_field || name == "strict_template"
+         || name == "strict_outputs" || name == "waits_for_past";
+}
+
+bool has_param_type(const boost::json::value& param, const char* type) {
+  const auto* found = param.is_object() ? param.get_object().if_contains("type") : nullptr;
+  return found != nullptr && *found == type;
+}
+
 /// The entries of a map param in one form, whether it is a map of strings or a map of params.
 boost::json::object entries_of(const boost::json::value* param) {
   boost::json::object out;
@@ -68,7 +79,8 @@ difference compare_member(const boost::json::value* before, const boost::json::v
     };
     return std::ranges::all_of(entries_of(before), is_kept) ? difference{} : path;
   }
-  if (before == nullptr && name == model::step_types::strict_code_field)
+  if (before == nullptr
+      && (is_strict_mark(name) || (name == "sub_type_version" && *after == "default")))
     return std::nullopt;
   if (before == nullptr || after == nullptr)
     return path;
@@ -77,8 +89,8 @@ difference compare_member(const boost::json::value* before, const boost::json::v
   if (is_duration_member(name) && milliseconds_of(*before)
       && milliseconds_of(*before) == milliseconds_of(*after))
     return std::nullopt;
-  // A map of strings becomes a map of params when it gets `env`.
-  if ((name == "kubernetes" || name == "notebook") && !entries_of(before).empty())
+  // A map of strings becomes a map of params when it gets `env` or a key with a type.
+  if (has_param_type(*before, "STRING_MAP") && has_param_type(*after, "MAP"))
     return compare(entries_of(before), entries_of(after), path + ".value");
   return compare(*before, *after, path);
 }

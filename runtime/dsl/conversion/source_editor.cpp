@@ -229,6 +229,11 @@ void source_editor::remove_entry(const entry& item) {
   edits_.push_back({line_start(source_.offset_of(item.key.at)), block_extent(item).end, {}});
 }
 
+std::string source_editor::separator_before(const entry& item, const node& map) const {
+  const auto at = source_.offset_of(item.key.at);
+  return is_flow(map) ? ", " : '\n' + std::string(at - line_start(at), ' ');
+}
+
 void source_editor::prepend_entry(const node& root, std::string_view line) {
   if (is_flow(root)) {
     const auto at = content_of(root) + 1;

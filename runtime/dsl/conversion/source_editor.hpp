@@ -64,6 +64,9 @@ public:
   /// Whether the map is written in braces. The other style, with indented lines, is a block map.
   bool is_flow(const node& map) const;
 
+  /// What separates another entry of the map from this one, which follows it.
+  std::string separator_before(const entry& item, const node& map) const;
+
   /// Adds an entry to the root, below the comments at the top.
   void prepend_entry(const node& root, std::string_view line);
 

@@ -3,6 +3,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/dsl/conversion/code_edits.hpp"
 #include "runtime/dsl/conversion/comparison.hpp"
+#include "runtime/dsl/conversion/kept_meanings.hpp"
 #include "runtime/dsl/conversion/pasted_values.hpp"
 #include "runtime/dsl/conversion/root_properties.hpp"
 #include "runtime/dsl/json_members.hpp"
@@ -77,7 +78,7 @@ public:
        .is_hook = [&](const entry& item) { return settings_.contains(item.key.at); }});
     group_params(document_);
     move_root_properties(document_, root->value, editor_, in_.out);
-    editor_.prepend_entry(document_, std::string{strict::version_key} + ": 1");
+    editor_.prepend_entry(document_, std::string{strict::version_key} + ": 2");
     return editor_.result();
   }
 
@@ -296,7 +297,9 @@ result<std::string> convert_to_strict(std::string_view yaml, const template_look
   const auto defaults = properties ? conversion::add_yaml_defaults(original, properties->key.at)
                                    : std::vector<mistake>{};
   conversion::document_converter converter{lines, *std::move(document), find_template, out};
-  const auto converted = converter.convert();
+  auto converted = converter.convert();
+  if (converted)
+    converted = conversion::with_maestros_meanings(*converted, find_template);
   if (warnings != nullptr) {
     *warnings = converter.warnings();
     warnings->insert(warnings->end(), defaults.begin(), defaults.end());

@@ -82,7 +82,7 @@ void respell_retention(node& workflow, report& out) {
     return;
   const path root{"workflow"};
   if (explicit_age_ms(age) != model::forever_ms || item->value.kind != node_kind::scalar)
-    out.hint(warning_scope::all_files, item->at(), path{root, "retention"},
+    out.hint(item->at(), path{root, "retention"},
              "this is read as {max_age: " + age.text
                + "}, the time for which finished runs are kept; if it is only a param, put a type "
                  "in its key");
@@ -102,7 +102,7 @@ void respell_schedule_item(node& item, report& out) {
     return;
   for (auto& field : item.entries) {
     if (field.key.text == "tz") {
-      out.hint(warning_scope::all_files, field.key.at, path{root, "schedule"},
+      out.hint(field.key.at, path{root, "schedule"},
                quoted(field.key.text) + " is read as \"timezone\"");
       field.key.text = "timezone";
       return;

@@ -9,6 +9,7 @@
 #include "runtime/dsl/strict/structure.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/names/priority.hpp"
+#include "runtime/model/push_defaults.hpp"
 
 #include <boost/json/value.hpp>
 
@@ -27,8 +28,7 @@ namespace {
 
 class form_expander {
 public:
-  /// With `whole_durations`, durations are read as in YAML. A request asks for that with `"tutti":
-  /// 1`.
+  /// With `whole_durations`, durations are read as in YAML. The strict format asks for that.
   form_expander(bool whole_durations, report& out)
     : whole_durations_(whole_durations),
       in_{.out = out, .find_template = no_templates_, .strict = true} {}
@@ -280,9 +280,9 @@ status expand_short_forms(boost::json::value& request, std::vector<mistake>* hin
   const auto* version = workflow ? present_member(*workflow, strict::version_key) : nullptr;
   const auto whole_durations = version != nullptr;
   const path root{"workflow"};
-  if (whole_durations && *version != 1)
+  if (whole_durations && *version != 1 && *version != 2)
     out.add(unknown_place, path{root, strict::version_key},
-            "expected the number 1, the only version of the format that this release reads");
+            "expected the number 2; a later format needs a newer release");
   if (workflow != nullptr)
     workflow->erase(strict::version_key);
   form_expander{whole_durations, out}.expand_request(*members);
@@ -291,6 +291,20 @@ status expand_short_forms(boost::json::value& request, std::vector<mistake>* hin
   if (hints != nullptr)
     *hints = out.hints();
   return out.empty() ? status{unit{}} : with_step_names(out.to_error(), request);
+}
+
+result<model::workflow_create_request> read_json_workflow(boost::json::value request,
+                                                          std::vector<mistake>* hints,
+                                                          const template_lookup& templates,
+                                                          error (*reword)(const error&)) {
+  auto* workflow = request.is_object() ? object_member(request.get_object(), "workflow") : nullptr;
+  const auto is_strict = workflow && present_member(*workflow, strict::version_key) != nullptr;
+  TUTTI_TRY(expand_short_forms(request, hints, templates));
+  auto parsed = model::from_json<model::workflow_create_request>(request);
+  if (!parsed)
+    return reword != nullptr ? reword(parsed.error()) : parsed.error();
+  model::add_push_defaults(parsed->workflow, is_strict);
+  return parsed;
 }
 
 std::optional<std::string> strict_document_in_json(std::string_view text) {

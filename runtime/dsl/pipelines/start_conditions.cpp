@@ -46,7 +46,7 @@ boost::json::value read_condition(const node& value, const path& where, const fo
   if (is_assignment(text) && ctx.in.strict)
     ctx.in.out.add(value.at, where, std::string{assignment_message});
   else if (is_assignment(text))
-    ctx.in.out.hint(warning_scope::strict_format, value.at, where, std::string{assignment_message});
+    ctx.in.out.hint(value.at, where, std::string{assignment_message});
   std::string expression;
   for (std::size_t at = 0; at < text.size();) {
     const auto brace = text.compare(at, 2, "${") == 0 ? text.find('}', at) : std::string::npos;
@@ -60,7 +60,7 @@ boost::json::value read_condition(const node& value, const path& where, const fo
     else
       expression += token;
     if ((token.starts_with("'$") || token.starts_with("\"$")) && token.size() > 3)
-      ctx.in.out.hint(warning_scope::all_files, value.at, where,
+      ctx.in.out.hint(value.at, where,
                       "a reference between quotes is not replaced in an expression; write it "
                       "without the quotes");
   }

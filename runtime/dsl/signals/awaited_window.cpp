@@ -38,9 +38,10 @@ std::optional<awaited_range> read_awaited_range(const entry& param, const path& 
                                                          || !window
                                                          || window->unit != model::period_unit::day)
       return std::nullopt;
-    if (!ctx.in.defaults.keeps_reference_types) {
-      ctx.in.out.hint(warning_scope::edition_2, param.value.at, where,
-                      "wait_for appends this offset as a string; to count days, write tutti: 2");
+    if (!ctx.in.strict) {
+      ctx.in.out.hint(param.value.at, where,
+                      "wait_for appends this offset as a string; to count days, use the strict "
+                      "format (tutti: 2)");
       return std::nullopt;
     }
   }

@@ -243,7 +243,7 @@ document:
   required: [tutti, workflow]
   patternProperties: {"^x-": {}}
   properties:
-    tutti: {type: integer, minimum: 1, maximum: 2, description: The edition}
+    tutti: {type: integer, minimum: 1, maximum: 2, description: Marks the strict format}
     workflow: {$ref: workflow}
     is_active: {type: boolean, description: Whether the pushed version becomes the active one}
     git_info:

@@ -3,6 +3,7 @@
 #include "runtime/dsl/job_type.hpp"
 #include "runtime/dsl/json_members.hpp"
 #include "runtime/dsl/mentions.hpp"
+#include "runtime/dsl/scalar.hpp"
 #include "runtime/dsl/short_forms.hpp"
 #include "runtime/dsl/strict/effects.hpp"
 #include "runtime/dsl/strict/scripts.hpp"
@@ -103,10 +104,11 @@ void declare_params(param_owner& owner) {
 
 void lower_document(node& document, reading& in) {
   const auto& version = *document.find(version_key);
-  const auto defaults = read_edition(version, path{version_key}, in.out);
-  if (!defaults)
+  if ((version.value.text != "1" && version.value.text != "2") || version.value.literal_text) {
+    member_reader{version, path{version_key}, in.out}.wrong(
+      "the number 2; a later format needs a newer release");
     return;
-  in.defaults = *defaults;
+  }
   check_structure(document, {}, path{""}, in.out);
   auto* workflow = child_of(&document, "workflow");
   if (workflow == nullptr && in.out.empty())

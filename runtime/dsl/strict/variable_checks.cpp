@@ -57,9 +57,7 @@ private:
 
   void reject(std::string message) { out_.add(code_.value->at, job_.where, std::move(message)); }
 
-  void warn(std::string message) {
-    out_.hint(warning_scope::strict_format, code_.value->at, job_.where, std::move(message));
-  }
+  void warn(std::string message) { out_.hint(code_.value->at, job_.where, std::move(message)); }
 
   /// Rejects a reference in Maestro's style that is no variable, and returns whether it did:
   /// `${rows@load}`, or `${my-name}` for a param, which a shell would read as `my` with a default.

@@ -66,11 +66,9 @@ status adapt_to_environment(const model::project& environment,
 }
 
 std::optional<model::environment_values> values_for_versions(const model::project& environment) {
-  if (environment.params.empty() || environment.is_before_protocol_6)
+  if (environment.params.empty())
     return std::nullopt;
-  model::environment_values values{.params = environment.params,
-                                   .is_strict = environment.has_classes_in_file
-                                                || !environment.declared.classes.empty()};
+  model::environment_values values{.params = environment.params, .is_strict = true};
   values.params.sort_by_key();
   return values;
 }

@@ -103,21 +103,18 @@ status check_environment_values(const model::project& environment,
   for (const auto& name : environment.declared.required_params)
     if (std::ranges::count(required, name) == 0)
       required.push_back(name);
-  const auto has_classes = environment.has_classes_in_file || !environment.declared.classes.empty();
   auto mismatch = bad_request("");
   for (const auto& name : required)
     if (!environment.params.contains(name))
       mismatch.details.push_back(fmt::format(
-        "the environment [{0}] has no value for [{1}], which {2} run: tutti env set {0} -p "
-        "{1}=VALUE",
-        environment.name, name,
-        has_classes ? "tutti.yaml requires; add it to the params of a matching class there, or"
-                    : "environment_params requires; if it is new or has expired,"));
+        "the environment [{0}] has no value for [{1}], which tutti.yaml requires; add it to the "
+        "params of a matching class there, or run: tutti env set {0} -p {1}=VALUE",
+        environment.name, name));
   for (const auto& entry : environment.params)
     if (!allows_others && std::ranges::count(required, entry.first) == 0)
       mismatch.details.push_back(fmt::format(
-        "the environment [{0}] sets the param [{1}], which environment_params does not list; add "
-        "it to that list, or run: tutti env set {0} --unset {1}",
+        "the environment [{0}] sets the param [{1}], which no class in tutti.yaml has; add it "
+        "to the params of the classes, or run: tutti env set {0} --unset {1}",
         environment.name, entry.first));
   if (!mismatch.details.empty())
     mismatch.message = mismatch.details.front();

@@ -24,7 +24,7 @@ struct check_past_step {
   std::string step_uuid{};
   /// The instance to check, if the records of keys do not decide which one that is.
   std::int64_t instance_id = 0;
-  bool waits = false;                                   ///< the step's `waits_for_past`. Protocol 6
+  bool waits = false;                                   ///< always set; only protocol 7 reads it
   std::optional<std::vector<std::string>> past_steps{}; ///< of the step. Protocol 6
 
   bool operator==(const check_past_step&) const = default;

@@ -72,8 +72,7 @@ constexpr definition_field step_field_rows[] = {
    .protocol = 6,
    .needs_json_form = true,
    .schema = boolean_schema,
-   .description = "With `depends_on_past`, the step waits for the repair of a failed or missing "
-                  "run instead of failing."},
+   .description = "Has no effect. A push sets it for members of the previous release."},
   {.name = "past_steps",
    .kinds = step_kinds::all_but_template,
    .protocol = 6,
@@ -115,8 +114,7 @@ constexpr definition_field step_field_rows[] = {
    .protocol = 6,
    .needs_json_form = true,
    .schema = boolean_schema,
-   .description = "An output file that cannot be stored, or a pod's log that cannot be read, "
-                  "fails the step."},
+   .description = "Has no effect. A push sets it for members of the previous release."},
   {.name = "limits",
    .kinds = step_kinds::all_but_template,
    .protocol = 6,

@@ -47,7 +47,7 @@ struct environment_class {
 struct declared_environments {
   std::vector<environment_class> classes{};
   std::vector<std::string> required_params{};
-  bool has_personal_trials = false;
+  bool has_personal_trials = false; ///< set by each deployment to production
   std::int64_t modify_time = 0;
 
   /// The most specific class that matches. Without one, a class with no pattern and no settings.

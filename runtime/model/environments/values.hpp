@@ -10,7 +10,7 @@ namespace tutti::model {
 /// The values that an environment had when a version was pushed to it. Stored.
 struct environment_values {
   ordered_map<std::string> params{}; ///< each value is JSON
-  /// The project has classes, so the params of a step do not take precedence.
+  /// Always set. Without it, a member of protocol 7 lets the params of a step take precedence.
   bool is_strict = false;
   /// A dynamic workflow has computed the literals of these steps, so they are no constants.
   bool is_in_call = false;

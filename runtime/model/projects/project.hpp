@@ -62,7 +62,6 @@ struct project {
 
   // -- added when an environment is read, and not stored ----
   declared_environments declared{};
-  bool is_before_protocol_6 = false;
 
   const environment_class& own_class() const { return declared.class_of(name); }
 

@@ -41,8 +41,6 @@ public:
   std::uint64_t send(link::service_request what, bool is_idempotent, on_response then,
                      milliseconds wait);
 
-  int edition() const { return options_.edition; }
-
   /// Ends a call that waits. An answer that is on its way still arrives.
   void cut_short(std::uint64_t number);
 

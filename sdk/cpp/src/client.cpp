@@ -222,8 +222,9 @@ std::string violation_of(const options& x) {
     return "the options need 'nodes' and 'credential_file'";
   if (x.requests_max < 1 || x.requests_max > 3000)
     return "requests_max must be 1 to 3000";
-  if (x.edition != 1 && x.edition != 2)
-    return "edition must be 1 or 2";
+  if (x.edition != 2)
+    return "there are no editions; remove the option 'edition', and see UPGRADING.md for what "
+           "differs from edition 1";
   if (x.patience.count() < 1 || x.patience > std::chrono::hours{24})
     return "patience must be 1 ms to 24 hours";
   return {};

@@ -12,9 +12,7 @@
 // Turns the client's basic messages into REST requests, and their responses into results. The
 // channel may send a request twice, so each change is made idempotent here: pushes, starts and
 // restarts carry a request ID, and a stop names its run. If a repeated start is rejected, the
-// request ID is looked up, because the first attempt may have succeeded. A node of an older release
-// would ignore `dry_run` or a precondition and apply the change, so such a request is sent only
-// after checking the node's capabilities.
+// request ID is looked up, because the first attempt may have succeeded.
 namespace tutti::client {
 
 namespace {
@@ -78,13 +76,10 @@ std::string with_dashes(std::string digits) {
 /// A push, restart or stop: the requests that support a dry run and preconditions.
 struct planned_request {
   link::service_request request;
-  /// The request has an option that a node without the capability `plans` would ignore.
-  bool needs_plans = false;
 
   void add_option(const std::string& name, const std::string& text) {
     request.target += (request.target.find('?') == std::string::npos ? "?" : "&") + name + "="
                       + percent_encode(text);
-    needs_plans = true;
   }
 
   void add_preconditions(const std::string& plan_id, const std::string& name = {},
@@ -96,7 +91,7 @@ struct planned_request {
   }
 };
 
-caf::expected<planned_request> request_for(const channel&, const push& x) {
+caf::expected<planned_request> request_for(const push& x) {
   const auto text = x.definition.substr(x.definition.starts_with("\xEF\xBB\xBF") ? 3 : 0);
   // YAML may start with a brace too, but its first key is usually not quoted.
   const auto head = trimmed(text);
@@ -108,13 +103,13 @@ caf::expected<planned_request> request_for(const channel&, const push& x) {
   return out;
 }
 
-caf::expected<planned_request> request_for(const channel& by, const restart& x) {
+caf::expected<planned_request> request_for(const restart& x) {
   if (const auto why = check_given("workflow", x.workflow))
     return why;
   boost::json::object body{{"restart_policy", x.from_beginning ? "RESTART_FROM_BEGINNING"
                                                                : "RESTART_FROM_INCOMPLETE"},
                            {"request_id", request_uuid(x.request_id)}};
-  if (const auto why = put_values(body, "run_params", x.params, form_of_params(by.edition())))
+  if (const auto why = put_values(body, "run_params", x.params, value_form::literal))
     return why;
   planned_request out{
     {0, "POST", path_of(x.workflow, x.instance) + "/actions/restart", serialize(body)}};
@@ -122,7 +117,7 @@ caf::expected<planned_request> request_for(const channel& by, const restart& x) 
   return out;
 }
 
-caf::expected<planned_request> request_for(const channel&, const stop& x) {
+caf::expected<planned_request> request_for(const stop& x) {
   if (const auto why = check_given("run.workflow", x.run.workflow))
     return why;
   if (x.run.run <= 0)
@@ -131,27 +126,6 @@ caf::expected<planned_request> request_for(const channel&, const stop& x) {
   planned_request out{{0, "PUT", path_of(x.run) + (x.kill ? "/actions/kill" : "/actions/stop")}};
   out.add_preconditions(x.plan_id);
   return out;
-}
-
-/// Calls `send` with the request if it is valid and no node would ignore its options. Otherwise
-/// `then` gets the error.
-template <class T, class Send>
-void send_if_supported(channel& by, const caf::expected<planned_request>& planned,
-                       const reply_to<T>& then, const Send& send) {
-  if (!planned)
-    return then(planned.error());
-  if (!planned->needs_plans)
-    return send(planned->request);
-  by.call({0, "GET", "/api/v3/capabilities"},
-          [request = planned->request, then, send](const call_result& got) {
-            if (!got && got.error() != errc::not_found)
-              return then(got.error());
-            const auto answer = got ? parse_document(*got) : document{};
-            if (std::ranges::count(list_in(answer, "capabilities"), document("plans")) > 0)
-              return send(request);
-            then(make_error(errc::bad_request, "a node of the cluster is too old for dry runs and "
-                                               "preconditions, so nothing was sent"));
-          });
 }
 
 } // namespace
@@ -191,9 +165,7 @@ void perform(channel& by, const push& x, const reply_to<pushed>& then) {
     const auto& about = member_of(member_of(answer, "workflow_definition"), "metadata");
     return pushed{text_in(about, "workflow_id"), number_in(about, "workflow_version_id")};
   };
-  send_if_supported(by, request_for(by, x), then, [&by, then, read](const auto& request) {
-    by.call(request, reading(then, read));
-  });
+  by.call(request_for(x)->request, reading(then, read));
 }
 
 void perform(channel& by, const start& x, const reply_to<started>& then) {
@@ -204,7 +176,7 @@ void perform(channel& by, const start& x, const reply_to<started>& then) {
   const auto request_id = request_uuid(x.request_id);
   boost::json::object body{{"initiator", boost::json::object{{"type", "manual"}}},
                            {"request_id", request_id}};
-  if (const auto why = put_values(body, "run_params", x.params, form_of_params(by.edition())))
+  if (const auto why = put_values(body, "run_params", x.params, value_form::literal))
     return then(why);
   const auto target = path_of(x.workflow) + "/versions/" + percent_encode(x.version)
                       + "/actions/start?warnings=true";
@@ -214,50 +186,45 @@ void perform(channel& by, const start& x, const reply_to<started>& then) {
 void perform(channel& by, const restart& x, const reply_to<started>& then) {
   auto named = x;
   named.request_id = request_uuid(x.request_id);
-  send_if_supported(by, request_for(by, named), then,
-                    [&by, then, workflow = x.workflow, id = named.request_id](const auto& request) {
-                      make_run(by, workflow, request, id, then);
-                    });
+  const auto planned = request_for(named);
+  if (!planned)
+    return then(planned.error());
+  make_run(by, x.workflow, planned->request, named.request_id, then);
 }
 
 void perform(channel& by, const stop& x, const reply_to<accepted>& then) {
-  send_if_supported(by, request_for(by, x), then, [&by, then](const auto& request) {
-    by.call(request, reading(then, [](const document&, const std::string&) { return accepted{}; }));
-  });
+  const auto planned = request_for(x);
+  if (!planned)
+    return then(planned.error());
+  by.call(planned->request,
+          reading(then, [](const document&, const std::string&) { return accepted{}; }));
 }
 
 void perform(channel& by, const dry_run& x, const reply_to<plan>& then) {
-  auto planned = std::visit([&](const auto& action) { return request_for(by, action); }, x.action);
-  if (planned)
-    planned->add_option("dry_run", "true");
+  auto planned = std::visit([](const auto& action) { return request_for(action); }, x.action);
+  if (!planned)
+    return then(planned.error());
+  planned->add_option("dry_run", "true");
   const auto read = [](const document& answer, const std::string& text) {
     return plan{
       text_in(answer, "plan_id"), text_in(answer, "summary"), warnings_in(answer), {text}};
   };
-  send_if_supported(by, planned, then, [&by, then, read](const auto& request) {
-    by.call(request, reading(then, read));
-  });
+  by.call(planned->request, reading(then, read));
 }
 
 void perform(channel& by, const send_signal& x, const reply_to<signal_sent>& then) {
   if (const auto why = check_given("name", x.name))
     return then(why);
   boost::json::object body{{"name", x.name}};
-  std::string target = "/api/v3/signals?strict=true";
-  // The edition selects released behavior (see client.hpp). From edition 2, the request ID is sent
-  // unchanged, so that an event has the same identity as in the other clients.
-  if (by.edition() == 1)
-    body["request_id"] = request_uuid(x.request_id);
-  else if (!x.request_id.empty())
+  // The request ID is sent unchanged, so that an event has the same identity in all clients.
+  if (!x.request_id.empty())
     body["request_id"] = x.request_id;
-  if (by.edition() > 1)
-    target += "&existing=true";
   auto why = put_values(body, "params", x.params, value_form::plain);
   if (!why)
     why = put_values(body, "payload", x.payload, value_form::plain);
   if (why)
     return then(why);
-  by.call({0, "POST", target, serialize(body)},
+  by.call({0, "POST", "/api/v3/signals?strict=true&existing=true", serialize(body)},
           reading(then, [](const document& answer, const std::string&) {
             return signal_sent{number_in(answer, "seq_id"), member_of(answer, "repeated") == true};
           }));
@@ -295,7 +262,7 @@ void perform(channel& by, const read_step& x, const reply_to<step_info>& then) {
                    text_in(state, "status"),
                    to_values(member_of(answer, "params"), value_form::typed),
                    {*got}};
-    if (keeps || by.edition() == 1 || number_in(state, "end_time") == 0)
+    if (keeps || number_in(state, "end_time") == 0)
       return then(std::move(info));
     load_large_values(by, std::move(info), then);
   });

@@ -8,9 +8,8 @@
 
 // Converts between the values of the client's messages and the JSON of the REST API, and maps error
 // responses to error codes. Readers return an empty value for a missing field, so that the client
-// works with older and newer nodes. Writers reject what JSON cannot hold. From edition 2 on, a
-// string with `$` is sent as a literal, so that a program's data is not taken for a parameter
-// reference.
+// works with older and newer nodes. Writers reject what JSON cannot hold. A string with `$` is sent
+// as a literal, so that a program's data is not taken for a parameter reference.
 namespace tutti::client {
 
 namespace {

@@ -32,11 +32,6 @@ enum class value_form : std::uint8_t {
   literal ///< typed, and `$` in a string starts no reference
 };
 
-/// The form of the params of a run.
-constexpr value_form form_of_params(int edition) {
-  return edition == 1 ? value_form::typed : value_form::literal;
-}
-
 value to_value(const document& x);
 values to_values(const document& object, value_form form);
 

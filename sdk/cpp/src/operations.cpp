@@ -78,7 +78,7 @@ void perform(channel& by, const start_backfill& x, const reply_to<backfill_start
   boost::json::object body{{"from", x.from}, {"to", x.to}};
   if (const auto why = put_fields(body, "settings", x.settings))
     return then(why);
-  if (const auto why = put_values(body, "run_params", x.params, form_of_params(by.edition())))
+  if (const auto why = put_values(body, "run_params", x.params, value_form::literal))
     return then(why);
   const api_call request{.method = "POST",
                          .path = path_of(x.workflow) + "/actions/backfill",

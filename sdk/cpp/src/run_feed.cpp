@@ -25,13 +25,11 @@ public:
       confirm_(std::move(then)) {
     for (const auto& x : what.statuses)
       target_ += "&status=" + percent_encode(x);
-    // Older nodes reject these filters, even if they are empty.
     if (!what.project.empty())
       target_ += "&project=" + percent_encode(what.project);
     if (what.signals)
       target_ += "&signals=true";
-    if (by.edition() > 1)
-      target_ += "&strict=true";
+    target_ += "&strict=true";
   }
 
   void poll() {
@@ -63,7 +61,7 @@ private:
       return is_transient(got.error()) ? by_.after(feed_retry_pause, [self] { self->poll(); })
                                        : end(got.error());
     const auto page = parse_document(*got);
-    run_changes batch{id_, {}, text_in(page, "cursor"), member_of(page, "missed") == true};
+    run_changes batch{id_, {}, text_in(page, "cursor")};
     for (const auto& x : list_in(page, "changes"))
       batch.changes.push_back({run_in(x), text_in(x, "status")});
     for (const auto& x : list_in(page, "signals"))

@@ -252,9 +252,7 @@ public:
          tell({{"version", x.version}});
        },
        [this](const started& x) {
-         // Programs for release 0.5.0 may unpack the response.
-         const auto& [run, repeated] = x;
-         auto response = with_run(run, {{"repeated", repeated}});
+         auto response = with_run(x.run, {{"repeated", x.repeated}});
          if (!x.warnings.empty())
            response["warnings"] = boost::json::value_from(x.warnings);
          tell(response);
@@ -326,7 +324,7 @@ int main() {
                        [](const std::string& x) {
                          print({{"event", "log"}, {"line", x}});
                        },
-                       number_in(given, "edition") == 2 ? 2 : 1});
+                       number_in(given, "edition") == 1 ? 1 : 2});
   print({{"id", 0}, {"answer", tutti ? object{} : failure(tutti.error())}});
   const auto to = system.spawn<receiver>();
   while (tutti && std::getline(std::cin, line)) {

@@ -23,6 +23,22 @@ std::string converted_script(const std::string& script) {
 
 } // namespace
 
+TEST_CASE("a conversion keeps a whole reference a string, and an unknown type a worker's") {
+  const std::string head = "workflow: {id: w, n: 1, jobs: [job: {id: a, ";
+  CHECK(converted(head + "m: $n, python: {function: 'm:f', args: {n: $n}}}]}")
+          .find("args: {n<string>: $n}}, params: {m<string>: $n}")
+        != std::string::npos);
+  CHECK(converted(head + "type: enrich}]}").find("type: worker, sub_type: enrich")
+        != std::string::npos);
+}
+
+TEST_CASE("a conversion allows the marks of the strict format, but no other day") {
+  const std::string head = "workflow: {id: w, day: '2026-01-05', jobs: [job: {id: a, ";
+  CHECK(converted(head + "type: notebook, sub_type: b, depends_on_past: true}]}")
+          .starts_with("tutti: 2"));
+  CHECK(converted(head + "type: noop, wait_for: {s: {day: $day-1}}}]}").starts_with("! "));
+}
+
 TEST_CASE("a conversion keeps comments and layout") {
   CHECK(converted(R"(# Sales
 Workflow:
@@ -46,7 +62,7 @@ Workflow:
               type: noop
               job_params: {c: 1})")
         == R"(# Sales
-tutti: 1
+tutti: 2
 workflow:
   id: w
   params:
@@ -73,21 +89,21 @@ workflow:
 TEST_CASE("a conversion keeps line ends, and leaves a strict document alone") {
   const auto once = converted("workflow:\r\n  id: w\r\n  a: \xC3\xA4\r\n  jobs: []\r\n");
   CHECK(once
-        == "tutti: 1\r\nworkflow:\r\n  id: w\r\n  params:\r\n    a: \xC3\xA4\r\n  jobs: []\r\n");
+        == "tutti: 2\r\nworkflow:\r\n  id: w\r\n  params:\r\n    a: \xC3\xA4\r\n  jobs: []\r\n");
   CHECK(converted(once) == once);
 }
 
 TEST_CASE("a conversion keeps what a key meant") {
   CHECK(converted("workflow: {id: w, jobs: [], schedule: nightly}")
-        == "tutti: 1\nworkflow: {id: w, jobs: [], params: {schedule: nightly}}");
+        == "tutti: 2\nworkflow: {id: w, jobs: [], params: {schedule: nightly}}");
   CHECK(converted("workflow: {id: w, jobs: [], schedule: '@daily', timezone: UTC, z: $timezone}")
-        == "tutti: 1\nworkflow: {id: w, jobs: [], schedule: '@daily', params: {timezone: UTC, z: "
+        == "tutti: 2\nworkflow: {id: w, jobs: [], schedule: '@daily', params: {timezone: UTC, z: "
            "$timezone}, timezone: UTC}");
 }
 
 TEST_CASE("params of an anchor are converted there, unless a job would hide them") {
   const std::string head = "x-a: &a {type: noop, n: 1}\nworkflow: {id: w, jobs: [job: {<<: *a, ";
-  CHECK(converted(head + "id: a}]}").starts_with("tutti: 1\nx-a: &a {type: noop, params: {n: 1}}"));
+  CHECK(converted(head + "id: a}]}").starts_with("tutti: 2\nx-a: &a {type: noop, params: {n: 1}}"));
   CHECK(converted(head + "id: a, m: 2}]}").starts_with("! cannot convert workflow.steps[0]"));
 }
 
@@ -155,7 +171,7 @@ TEST_CASE("a conversion accepts only values and positions in which a variable do
        {"x $v --day=$RUN_DATE > /d/$v.csv", "y=$v; $v -u x", "x $$(($n + ${rows@a}))", "x $words",
         "[ $n -gt 0 ] && x \"$words\" v", "for y in $words; do x $$y; done", "x . $v",
         "x $$(y z) ${rows@a}", "x $${y}.$v"})
-    CHECK_MESSAGE(convert("v: a\nn: 1\nwords: a b*", script).starts_with("tutti: 1"), script);
+    CHECK_MESSAGE(convert("v: a\nn: 1\nwords: a b*", script).starts_with("tutti: 2"), script);
   CHECK(convert("v: a", "x \"$$(case a in a) x '$v';; esac)\"").ends_with("x \"$v\";; esac)\"\n"));
 }
 
@@ -178,7 +194,7 @@ TEST_CASE("root properties become keys of the workflow") {
   const std::string properties = "properties:\n  owner: ana # lead\n  step_concurrency: 50\n"
                                  "  run_strategy: {rule: PARALLEL, workflow_concurrency: 3}\n";
   const auto strict
-    = "tutti: 1\nworkflow:\n  id: w\n  owner: ana # lead\n  run_strategy: PARALLEL\n"
+    = "tutti: 2\nworkflow:\n  id: w\n  owner: ana # lead\n  run_strategy: PARALLEL\n"
       "  step_concurrency: 50\n  workflow_concurrency: 3\n"
       + jobs;
   CHECK(converted(workflow + properties) == strict);

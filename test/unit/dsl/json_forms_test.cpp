@@ -55,7 +55,7 @@ TEST_CASE("an invalid short form in JSON is reported with its path") {
           .starts_with("! workflow.steps[0].step.retry.erors: in step \"a\": unknown key"));
   CHECK(expanded_workflow("", R"("schedule": "@daily", "catchup": 3, )", "").find("count of runs")
         != std::string::npos);
-  CHECK(expanded_workflow("", R"("tutti": 2, )", "").starts_with("! workflow.tutti"));
+  CHECK(expanded_workflow("", R"("tutti": 3, )", "").starts_with("! workflow.tutti"));
   CHECK(expanded_workflow("", "", R"("retry": {"errors": 1}, "retry_policy": {}, )")
           .ends_with("in its long and its short form"));
 }
@@ -118,10 +118,8 @@ boost::json::value request_with_keys(bool is_yaml, const std::string& workflow,
   if (is_yaml)
     return model::to_json(
       test::read_good(R"({"tutti": 1, "workflow": {"dag": "parallel", )" + keys));
-  auto request = *model::parse_text(R"({"workflow": {"tutti": 1, )" + keys);
-  const auto expanded = dsl::expand_short_forms(request);
-  const auto read = expanded ? model::from_json<model::workflow_create_request>(request)
-                             : expanded.error();
+  const auto read
+    = dsl::read_json_workflow(*model::parse_text(R"({"workflow": {"tutti": 1, )" + keys));
   REQUIRE_MESSAGE(read, (read ? "" : read.error().message));
   return model::to_json(*read);
 }

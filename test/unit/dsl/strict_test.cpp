@@ -12,11 +12,11 @@ using namespace tutti;
 namespace {
 
 std::string strict_jobs(std::string_view jobs) {
-  return "tutti: 1\n" + test::jobs_with(jobs);
+  return "tutti: 2\n" + test::jobs_with(jobs);
 }
 
 std::string strict_keys(std::string_view keys) {
-  return "tutti: 1\n" + test::workflow_with(keys);
+  return "tutti: 2\n" + test::workflow_with(keys);
 }
 
 std::string only_mistake(const std::string& yaml) {
@@ -81,7 +81,7 @@ private:
     if (const auto* properties = schema->if_contains("properties"))
       for (const auto& property : properties->as_object()) {
         const std::string key = property.key();
-        const auto open = before.empty() && key != "tutti" ? "{tutti: 1, " : before + "{";
+        const auto open = before.empty() && key != "tutti" ? "{tutti: 2, " : before + "{";
         all.push_back({open, key, ": LONG}" + after});
         walk(property.value(), open + key + ": ", "}" + after);
       }
@@ -128,7 +128,8 @@ TEST_CASE("an unknown key of the strict format comes with a suggestion") {
   CHECK(is_rejected_with(strict_jobs("- job: {id: a, type: noop, retries: 3}"), "\"retry\"?"));
   CHECK(is_rejected_with(strict_jobs("- job: {id: a, type: noop, script: x}"),
                          "a NoOp job has no setting \"script\""));
-  CHECK(is_rejected_with("tutti: 3\nworkflow: {id: w, jobs: []}", "the edition 1 or 2"));
+  CHECK(is_rejected_with("tutti: 3\nworkflow: {id: w, jobs: []}",
+                         "a later format needs a newer release"));
 }
 
 TEST_CASE("the error for an invalid default names its key") {
@@ -147,7 +148,7 @@ TEST_CASE("a setting that would have no effect is an error in the strict format"
         "on_failure: {mail: a@example.com, headers: {A: b}}",
         "on_failure: {chat: 'https://example.com', subject: s}"}) {
     const std::string_view text = keys;
-    const auto yaml = "{tutti: 1, workflow: {id: w, jobs: [], "
+    const auto yaml = "{tutti: 2, workflow: {id: w, jobs: [], "
                       + std::string{text.starts_with('{') ? text.substr(1, text.size() - 2) : text}
                       + "}}";
     CHECK_MESSAGE(!dsl::read_workflow(yaml), keys);
@@ -341,7 +342,7 @@ TEST_CASE("a strict key that would not do what it seems to do is an error") {
   CHECK(is_rejected_with(strict_keys("") + "extra_info: {is_active: false}", "field of the"));
   CHECK(is_rejected_with(strict_keys("schedule: {cron: '@daily', catchup: false}"), "all, latest"));
   CHECK(is_rejected_with("Tutti: 1\n" + test::workflow_with(""), "did you mean \"tutti\"?"));
-  CHECK(strict_hints(test::workflow_with("tutti: 1")).find("NOT in the strict")
+  CHECK(strict_hints(test::workflow_with("tutti: 2")).find("NOT in the strict")
         != std::string::npos);
   CHECK(dsl::read_workflow(strict_jobs(
     "- job: {id: a, type: noop, if: \"a == '=' && b <= 1\", params: {n<pmap>: {secret: x}}}")));

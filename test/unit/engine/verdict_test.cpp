@@ -8,12 +8,11 @@ namespace {
 
 using ending_kind = attempt_verdict::kind_type;
 
-void check_in_all_places(const job_update& report, bool strict_outputs, ending_kind expected,
+void check_in_all_places(const job_update& report, ending_kind expected,
                          const std::string& excerpt_and_warning) {
   using enum job_ending::place_type;
   for (const auto place : {node, executor_pod, plain_pod}) {
-    const auto verdict
-      = judge_attempt({.report = report, .place = place, .strict_outputs = strict_outputs});
+    const auto verdict = judge_attempt({.report = report, .place = place});
     CHECK_MESSAGE((verdict.kind == expected), verdict.message);
     CHECK(verdict.failure.excerpt + verdict.warning == excerpt_and_warning);
   }
@@ -27,29 +26,24 @@ TEST_CASE("the verdict on a job does not depend on where it ran") {
   report.excerpt = "no such table";
   SUBCASE("an error") {
     report.exit_code = 3;
-    check_in_all_places(report, false, ending_kind::user_failure, "no such table");
+    check_in_all_places(report, ending_kind::user_failure, "no such table");
   }
   SUBCASE("a memory kill, whatever the job reports") {
     report.out_of_memory = true;
     report.outputs_json = R"({"failure": {"platform": true}})";
-    check_in_all_places(report, false, ending_kind::user_failure, "");
+    check_in_all_places(report, ending_kind::user_failure, "");
   }
   SUBCASE("an interruption with the exit code 0") {
     report.phase = job_update::phase_type::lost;
-    check_in_all_places(report, false, ending_kind::platform_failure, "");
+    check_in_all_places(report, ending_kind::platform_failure, "");
   }
   SUBCASE("a lost output") {
     report.files.lost_output = "too large";
-    check_in_all_places(report, false, ending_kind::succeeded, "too large");
-    check_in_all_places(report, true, ending_kind::non_retryable, "");
-  }
-  SUBCASE("a lost output on an executor of release 0.4.0") {
-    report.files.warnings = {"Cannot store the output file [a]: too large"};
-    check_in_all_places(report, true, ending_kind::non_retryable, "");
+    check_in_all_places(report, ending_kind::non_retryable, "");
   }
   SUBCASE("a lost attachment") {
     report.files.tolerated_loss = "too large";
-    check_in_all_places(report, true, ending_kind::succeeded, "too large");
+    check_in_all_places(report, ending_kind::succeeded, "too large");
   }
 }
 

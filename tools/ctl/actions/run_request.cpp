@@ -108,15 +108,7 @@ exit_code protect_production(invocation& call, run_request& request) {
   const auto rule = argument + " is in the project " + settings.name + ", so it runs as a trial";
   if (!request.is_trial && (call.given.has("version") || call.given.switched_off.contains("trial")))
     return report_usage(call, rule + "; to run a deployed version, name the workflow's ID");
-  if (settings.defaults.has_personal_trials)
-    return use_personal_environment(call, request, **project);
-  if (!std::exchange(request.is_trial, true))
-    call.err() << "tutti: " << one_line(rule) << ", which deploys nothing and sends no signals\n";
-  for (const auto& name : settings.environment_params)
-    if (!request.params.contains(name))
-      call.err() << "tutti: warning: this trial has production's value of " << one_line(name)
-                 << "; use -p or --env, or set 'edition: 2' in tutti.yaml\n";
-  return exit_code::ok;
+  return use_personal_environment(call, request, **project);
 }
 
 } // namespace tutti::ctl

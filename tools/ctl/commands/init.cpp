@@ -16,7 +16,7 @@
 
 // `tutti init`: creates a project from the starter files that are compiled into the program. It
 // never replaces a file. If one of the examples would collide with an existing file, only the
-// project file is written, and an existing project file at most gains the latest edition.
+// project file is written.
 namespace tutti {
 
 /// The files of tools/ctl/project/starter. Each name ends in `.in`.
@@ -53,9 +53,7 @@ starter_project plan_starter(const std::filesystem::path& directory, const std::
         std::filesystem::exists(std::filesystem::symlink_status(path, unknown))) {
       if (path.filename() == ".gitignore")
         continue;
-      return {{directory / dsl::project_file_name, "project:\n  name: \"" + name + "\"\n  edition: "
-                                                     + std::to_string(dsl::editions.size())
-                                                     + "\n  in_place: true\n"}};
+      return {{directory / dsl::project_file_name, "project:\n  name: \"" + name + "\"\n"}};
     }
     auto& text = planned[path] = file.bytes;
     for (auto at = text.find(placeholder); at != std::string::npos; at = text.find(placeholder, at))
@@ -103,33 +101,6 @@ void print_naming_rule(const invocation& call, const std::string& project,
     one_line(files.front()), others, project);
 }
 
-/// Adds the latest edition to a project file that declares none. @returns the project's name
-result<std::string> add_project_edition(const std::filesystem::path& path,
-                                        const std::string& name) {
-  const auto file = read_definition_text(path);
-  const auto project = file ? dsl::read_project_file(file->text) : file.error();
-  const error exists{ec::conflict, path.string() + " already exists, so nothing was created"};
-  if (!project || (!name.empty() && name != project->name))
-    return exists;
-  const auto text = TUTTI_TRY(dsl::with_latest_edition(file->text));
-  if (text == file->text)
-    return exists;
-  TUTTI_TRY(write_starter({{path, text}}));
-  return project->name;
-}
-
-exit_code init_existing_project(const invocation& call, const std::filesystem::path& path) {
-  const auto name = add_project_edition(path, call.given.text("name"));
-  if (!name)
-    return report(call, name.error());
-  print(call,
-        boost::json::object{{"project", *name}, {"files", boost::json::array(1, path.c_str())}},
-        "added edition " + std::to_string(dsl::editions.size()) + " to " + one_line(path.string())
-          + "\nIts defaults apply to Python workflows from the next push; see "
-            "docs/reference/editions.md\n");
-  return exit_code::ok;
-}
-
 exit_code handle_init(const invocation& call) {
   const std::string directory = call.given.words.empty() ? "." : call.given.words.front();
   if (directory.empty())
@@ -137,7 +108,7 @@ exit_code handle_init(const invocation& call) {
   std::error_code unknown;
   if (const auto path = std::filesystem::path{directory} / dsl::project_file_name;
       std::filesystem::exists(std::filesystem::symlink_status(path, unknown)))
-    return init_existing_project(call, path);
+    return report(call, {ec::conflict, path.string() + " already exists, so nothing was created"});
   const auto location = (std::filesystem::absolute(directory, unknown) / "").lexically_normal();
   const auto name = call.given.has("name") ? call.given.text("name")
                                            : location.parent_path().filename().string();
@@ -171,8 +142,7 @@ command init_command() {
     .flags = {{"name", 0, "NAME", "the name of the project; default: that of DIR"}},
     .help
     = "  DIR is the current directory by default. No file is replaced, and nothing is pushed.\n"
-      "  A repository that has one of the example files gets only tutti.yaml. An existing\n"
-      "  tutti.yaml without an edition gets the latest one.\n",
+      "  A repository that has one of the example files gets only tutti.yaml.\n",
     .examples = "  tutti init sales\n"
                 "  tutti init --name sales\n",
     .run = handle_init,

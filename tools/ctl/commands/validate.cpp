@@ -1,10 +1,8 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/shell_word.hpp"
 #include "runtime/dsl/connection_reader.hpp"
-#include "runtime/dsl/edition.hpp"
 #include "runtime/model/projects/project.hpp"
 #include "tools/ctl/actions/push.hpp"
-#include "tools/ctl/actions/send_definition.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/document_kinds.hpp"
 #include "tools/ctl/invocation.hpp"
@@ -39,10 +37,10 @@ result<findings> examine_remotely(const server_link& link, const definition_file
                                   boost::json::array& dangling) {
   if (file.incomplete)
     return findings{mistakes_of(file, *file.incomplete), {}};
-  const auto answer = send_definition(link, "PUT",
-                                      file.json ? "/api/v3/workflows/actions/validate"
-                                                : "/api/v3/workflows/actions/validate/yaml",
-                                      file, file.text);
+  const auto answer = link.send("PUT",
+                                file.json ? "/api/v3/workflows/actions/validate"
+                                          : "/api/v3/workflows/actions/validate/yaml",
+                                file.text, file.content_type());
   if (!answer && exit_code_of_error(answer.error().code) != exit_code::refused)
     return answer.error();
   if (!answer)
@@ -117,8 +115,7 @@ void hint_at_same_id(check_result& x, std::map<std::string, std::string>& first_
                        .column = 0,
                        .path = {},
                        .message = first->second + " also has the workflow id \"" + x.workflow_id
-                                  + "\"; the file that is pushed last replaces the other",
-                       .scope = dsl::warning_scope::all_files});
+                                  + "\"; the file that is pushed last replaces the other"});
 }
 
 std::vector<diagnostic> project_file_hints(const invocation& call, const local_project& project,
@@ -129,16 +126,10 @@ std::vector<diagnostic> project_file_hints(const invocation& call, const local_p
   auto hints = hints_of(file);
   if (remote || model::project_of_name(id) == project.name)
     return hints;
-  auto outside = diagnostics_of(
+  const auto outside = diagnostics_of(
     {"the workflow id \"" + id + "\" does not start with \"" + project.name
      + ".\"; a push fails unless the workflow was moved into the project, which --remote checks"});
-  outside.front().scope = dsl::warning_scope::all_files;
-  // The ID may be valid, but the CI of an earlier edition relies on this warning.
-  if (const auto edition = dsl::declared_edition(project.project_file.text);
-      edition && edition->strict_warnings == dsl::warning_scope::edition_2)
-    print_diagnostics(call, file.name, "note", outside);
-  else
-    hints.push_back(outside.front());
+  print_diagnostics(call, file.name, "note", outside);
   return hints;
 }
 
@@ -160,9 +151,8 @@ result<std::vector<check_result>> check_project_files(const invocation& call, bo
       std::ranges::move(project_file_hints(call, *project, file, remote),
                         std::back_inserter(by_file[file.name].hints));
   std::map<std::string, strict_rule> rules;
-  rules[project->project_file.name].add(project->project_file);
   for (const auto& file : project->files)
-    rules[file.name].add(file.kind() ? project->project_file : file);
+    rules[file.name].add(file);
   std::vector<check_result> all;
   all.reserve(by_file.size());
   for (const auto& [name, found] : by_file)
@@ -262,7 +252,7 @@ command validate_command() {
     .summary = "validate definitions without storing them",
     .arguments = {"FILE|DIR...", 1, SIZE_MAX},
     .flags = {{"remote", 0, "", "validate on the server"},
-              {"strict", 0, "", "treat the warnings of the file's edition as errors"}},
+              {"strict", 0, "", "treat warnings as errors"}},
     .help
     = "  FILE is YAML, JSON or FILE.py[:NAME]. A DIR stands for the files that 'tutti push'\n"
       "  would take from it. Validation runs locally. With --remote or --server it runs\n"

@@ -72,8 +72,7 @@ status deploy_valid_files(const invocation& call, local_project& project, push_s
 } // namespace
 
 bool has_test_settings(const dsl::project_file& settings) {
-  return !settings.environment_connections.empty() || !settings.environments.empty()
-         || !settings.environment_params.empty();
+  return !settings.environment_connections.empty() || !settings.environments.empty();
 }
 
 bool is_test_connection_file(const dsl::project_file& settings, const std::filesystem::path& file) {

@@ -100,7 +100,7 @@ result<std::string> crontab_workflow(const std::string& id, const crontab_entry&
                                      std::vector<std::string>& warnings) {
   const auto command = TUTTI_TRY(crontab_command(entry, warnings));
   dsl::yaml_writer out;
-  out.scalar("tutti", "1");
+  out.scalar("tutti", "2");
   out.open("workflow");
   out.text("id", id);
   if (!entry.comment.empty())

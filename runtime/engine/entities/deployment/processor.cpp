@@ -183,7 +183,8 @@ private:
 
   // Sends the push of a workflow whose steps must call exactly the new versions of their
   // subworkflows (*pins*). The plan cannot know those numbers, because a push may come in between,
-  // so they are taken from the reports of earlier batches.
+  // so they are taken from the reports of earlier batches. Only the stored batches of earlier
+  // releases have pins.
   status dispatch_with_pins(deployment_write& write) {
     const auto request = TUTTI_TRY(decode_envelope(write.request));
     auto push = request.what->get<push_definition>();

@@ -78,7 +78,7 @@ model::string_map step_processor::parent_ids() const {
   if (auto name = model::environment_of(mem_.run->defining_workflow()); !name.empty())
     variables.set("TUTTI_ENV", std::move(name));
   if (const auto& values = mem_.run->workflow->workflow.environment;
-      values && values->is_strict && to_string(mem_.definition().type) == "Python")
+      values && to_string(mem_.definition().type) == "Python")
     variables.set("TUTTI_ENV_PARAMS", environment_values_json(*values, mem_.run->params()));
   return variables;
 }

@@ -2,14 +2,12 @@
 
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/base/invariant.hpp"
-#include "runtime/engine/rules/job/credentials.hpp"
 #include "runtime/engine/rules/job/reported_failure.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/params/masked.hpp"
 
 #include <boost/json/value.hpp>
 
-#include <algorithm>
 #include <csignal>
 
 // Turns the last report of a job into the result of its attempt. The kind of failure selects the
@@ -29,24 +27,6 @@ using job_place = job_ending::place_type;
 
 /// The exit code of a shell that cannot find a command.
 constexpr std::int32_t command_not_found = 127;
-
-/// Executors and supervisors of older versions report the cause only as text.
-std::string_view legacy_start_failure(std::string_view why) {
-  const auto has = [&](std::string_view part) { return why.find(part) != std::string_view::npos; };
-  if (why.starts_with(secret_refusal))
-    return failure_reason::secret_unavailable;
-  if (why.starts_with(model::isolation_refusal))
-    return failure_reason::isolation_unavailable;
-  if (has("must be absolute") || has("NUL") || has("neither a script nor a program")
-      || has("has no interpreter"))
-    return failure_reason::invalid_command;
-  const auto causes = {"No such file", "Not a directory",   "Is a directory", "Permission denied",
-                       "too long",     "Exec format error", "Too many levels"};
-  return (has("cannot run the program") || has("cannot enter the working directory"))
-             && std::any_of(causes.begin(), causes.end(), has)
-           ? failure_reason::invalid_command
-           : failure_reason::start_failed;
-}
 
 /// Whether a failed job blames a service that it depends on. A job that has declared itself
 /// non-retryable in `maestro_retry` does not count.
@@ -97,7 +77,7 @@ attempt_verdict verdict_without_exit(const job_ending& ending) {
             {failure_reason::killed_by_signal, SIGKILL, "OOMKilled"}};
   std::string_view reason = is_lost ? failure_reason::job_lost : report.reason;
   if (reason.empty())
-    reason = legacy_start_failure(report.message);
+    reason = failure_reason::start_failed;
   auto message = report.message.empty() ? "The process was lost" : report.message;
   if (is_lost && !ending.pod_status.empty())
     message.append(". ").append(ending.pod_status);
@@ -155,23 +135,13 @@ attempt_verdict verdict_on_failed_exit(const job_ending& ending) {
   return verdict;
 }
 
-/// Why an output file was not stored; empty if all were. Executors of release 0.4.0 report that
-/// only among the warnings.
-std::string lost_output_of(const model::job_file_report& files) {
-  const auto legacy = std::ranges::find_if(files.warnings, [](const std::string& warning) {
-    return warning.starts_with("Cannot store the output file");
-  });
-  return files.lost_output.empty() && legacy != files.warnings.end() ? *legacy : files.lost_output;
-}
-
 attempt_verdict verdict_on_clean_exit(const job_ending& ending) {
   if (!ending.needs_outputs)
     return {};
   const auto& files = ending.report.files;
-  const auto loss = lost_output_of(files);
-  if (loss.empty() || !ending.strict_outputs)
-    return {.warning = loss.empty() ? files.tolerated_loss : loss};
-  return {verdict_kind::non_retryable, loss,
+  if (files.lost_output.empty())
+    return {.warning = files.tolerated_loss};
+  return {verdict_kind::non_retryable, files.lost_output,
           ending.place == job_place::plain_pod ? failure_reason::invalid_outputs
                                                : failure_reason::invalid_files};
 }

@@ -24,7 +24,6 @@ struct job_ending {
   bool is_notebook = false;
   /// False for a job that skips or reschedules its step.
   bool needs_outputs = true;
-  bool strict_outputs = false; ///< an output file that could not be stored fails the step
 };
 
 struct attempt_verdict {

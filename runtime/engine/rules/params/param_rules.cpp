@@ -5,7 +5,6 @@
 #include "runtime/engine/rules/params/template_arguments.hpp"
 #include "runtime/engine/rules/params/template_use.hpp"
 #include "runtime/engine/state/scheduled_dates.hpp"
-#include "runtime/params/environment_values.hpp"
 #include "runtime/params/evaluate.hpp"
 #include "runtime/params/fields.hpp"
 #include "runtime/params/iterations.hpp"
@@ -112,14 +111,6 @@ result<model::param_map> merge_step_params(const step_scope& in) {
   if (*schema)
     inputs.template_schema = &(*schema)->params;
   return params::merge_step_params(inputs);
-}
-
-std::string environment_warning(const step_scope& in, const model::param_map& evaluated) {
-  const auto& values = in.run->workflow->workflow.environment;
-  if (!values || values->is_strict)
-    return {};
-  const auto ok = params::check_environment_use(evaluated, inputs_of(in));
-  return ok ? std::string{} : ok.error().message;
 }
 
 std::vector<std::string> ignored_template_settings(const step_scope& in) {

@@ -52,9 +52,6 @@ result<model::param_map> evaluate_step_params(const step_scope& in);
 /// Merges them only.
 result<model::param_map> merge_step_params(const step_scope& in);
 
-/// In an environment without classes, a step keeps its own value of a param. Empty if it has none.
-std::string environment_warning(const step_scope& in, const model::param_map& evaluated);
-
 /// See template_arguments.hpp.
 std::vector<std::string> ignored_template_settings(const step_scope& in);
 

@@ -9,6 +9,7 @@
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/projects/project.hpp"
+#include "runtime/model/push_defaults.hpp"
 #include "runtime/model/template_calls.hpp"
 #include "runtime/model/validate.hpp"
 #include "runtime/params/interpolate.hpp"
@@ -171,6 +172,7 @@ public:
         model::unlink_call(step);
       if (step.steps)
         TUTTI_TRY(link_level(*step.steps, frame.inside_loop(step), problems));
+      add_defaults_beside_template(step);
       if (!model::is_unlinked_call(step))
         continue;
       if (!references)
@@ -224,6 +226,20 @@ public:
   }
 
 private:
+  /// A template that is missing or unreadable is reported when the step is checked.
+  void add_defaults_beside_template(model::step& step) const {
+    if (!step.params || !step.params->contains("copy"))
+      return;
+    const auto selector = template_selector(user_, step, nullptr);
+    if (!selector)
+      return;
+    const auto schema = template_of(*selector, nullptr, [this](auto name, auto version) {
+      return find(std::string{name}, std::string{version});
+    });
+    if (schema)
+      model::add_push_defaults(step, *schema ? (*schema)->params : model::param_map{});
+  }
+
   /// An environment's own template hides the shared one.
   result<std::optional<model::job_template>> find(const std::string& name,
                                                   const std::string& version) const {

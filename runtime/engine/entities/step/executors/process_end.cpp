@@ -37,8 +37,7 @@ job_ending process_executor::ending_of(const job_update& report, outcome_kind re
   const auto& definition = mem_.definition();
   job_ending ending{.report = report,
                     .is_notebook = definition.type == model::step_type::notebook,
-                    .needs_outputs = requested == outcome_kind::succeeded,
-                    .strict_outputs = definition.strict_outputs.value_or(false)};
+                    .needs_outputs = requested == outcome_kind::succeeded};
   if (const auto& pod = process_.pod) {
     ending.place = job_ending::place_type::executor_pod;
     ending.pod_status = pod->message;

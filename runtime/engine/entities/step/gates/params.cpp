@@ -1,6 +1,5 @@
 #include "runtime/engine/entities/step/gates/params.hpp"
 
-#include "runtime/base/warning_reasons.hpp"
 #include "runtime/engine/entities/step/key_reports.hpp"
 #include "runtime/engine/entities/step/loops/template_call.hpp"
 #include "runtime/engine/entities/step/questions.hpp"
@@ -91,8 +90,6 @@ bool params_gate::evaluate() {
     if (hook)
       attempt_.note(model::log_level::warn, fmt::format("The message has [no value] in place of: {:.300}",
                                                fmt::to_string(fmt::join(hook->missing, ", "))));
-    if (const auto warning = environment_warning(in, *params); !warning.empty())
-      attempt_.warn(warning_reason::production_value, warning);
     attempt_.set_evaluated_params(std::move(*params));
   }
   if (has_template)

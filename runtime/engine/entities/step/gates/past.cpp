@@ -1,6 +1,5 @@
 #include "runtime/engine/entities/step/gates/past.hpp"
 
-#include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/entities/step/gates/wait_timeout.hpp"
 
 #include <fmt/format.h>
@@ -9,7 +8,7 @@
 
 // The gate of `depends_on_past`: the attempt waits until the previous run has completed the same
 // step. It asks its workflow (workflow/keys/past.cpp), and asks again on a timer until the past is
-// complete or has failed. A failed past fails the step, unless it has `waits_for_past`. A function
+// complete. If the past has failed or is missing, the step waits for its repair. A function
 // that returns true lets the attempt pass, except `on_timer`, which returns whether the timer was
 // this gate's.
 namespace tutti::engine {
@@ -57,7 +56,7 @@ void past_gate::request_check() {
                 check_past_step{.step = mem_.id,
                                 .step_uuid = mem_.state.step_uuid,
                                 .instance_id = mem_.run->spec.past_instance_id,
-                                .waits = mem_.definition().waits_for_past.value_or(false),
+                                .waits = true,
                                 .past_steps = mem_.definition().past_steps});
 }
 
@@ -80,13 +79,6 @@ bool past_gate::on(const past_step_checked& response) {
     auto obstacle = has_run ? fmt::format("run {} {}. Complete or skip the step there",
                                           awaited_instance(state, mem_.run->spec), response.failure)
                             : response.failure + ". Run the workflow for that date";
-    if (mem_.definition().waits_for_past != true) {
-      attempt_.fail_at_once("The step depends on its previous run, but " + obstacle
-                              + (has_run ? ", then restart this run"
-                                         : " and restart this run, or skip the step here"),
-                            failure_reason::previous_run_failed);
-      return false;
-    }
     state.past_obstacle = obstacle;
     state.awaited_instance = response.instance_id;
     attempt_.wait_for(wait_kind::past, std::move(obstacle));

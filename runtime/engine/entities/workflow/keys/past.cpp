@@ -16,8 +16,8 @@
 // The check walks back along the chain, and ignores keys that never ran or skipped the step.
 // The response, `past_step_checked`, has one of three meanings:
 // - `complete`: the step may start.
-// - `failure`: the past has failed or is missing. A step with `waits_for_past` (`request.waits`)
-//   then waits for a *repair*, which is a later run that completes the earlier key.
+// - `failure`: the past has failed or is missing. The step then waits for a *repair*, which is
+//   a later run that completes the earlier key.
 // - Neither: the step waits for an unfinished run.
 //
 // A waiting step is stored in the earlier key's record, and is checked again when that record
@@ -34,7 +34,7 @@ constexpr std::size_t past_waiters_max = 100;
 /// The walk gives up after passing over this many keys, and lets the step start.
 constexpr int passed_keys_max = 10'000;
 /// A stop of several runs reaches them one by one. For this long after the earlier run was stopped,
-/// a step keeps waiting instead of failing, because its own stop may be on the way.
+/// a step does not report that stop, because its own stop may be on the way.
 constexpr time_ms shared_stop_delay_ms = 5000;
 
 std::string past_failure_text(const key_record& previous) {
@@ -68,11 +68,6 @@ bool add_past_waiter(key_record& record, const check_past_step& request) {
   if (std::ranges::count(waiters, request) == 0 && waiters.size() < past_waiters_max)
     waiters.push_back(request);
   return std::ranges::count(waiters, request) > 0;
-}
-
-/// `add_past_waiter`, but only for a step that waits for a failed past instead of failing.
-bool watch_for_repair(key_record& record, const check_past_step& request) {
-  return request.waits && add_past_waiter(record, request);
 }
 
 /// Marks the step as open in its own key, so that later keys wait until it reports again. `basis`
@@ -156,8 +151,7 @@ status past_dependencies::check_past_keys(const check_past_step& request, key_re
     return unit{};
   }
   reopen_past_step(own, step);
-  auto* borrower = TUTTI_TRY(request.waits ? lend_slot(own, step.step_id)
-                                           : result<key_record*>{nullptr});
+  auto* borrower = TUTTI_TRY(lend_slot(own, step.step_id));
   if (borrower) {
     send(step, past_step_checked{.step_uuid = request.step_uuid,
                                  .instance_id = borrower->active.front().instance_id,
@@ -198,7 +192,7 @@ status past_dependencies::check_previous_keys(const check_past_step& request, ke
     const auto definition = TUTTI_TRY(versions_.definition_of(version));
     if (!can_hide_failed_steps(definition->workflow))
       break;
-    watch_for_repair(*previous, request);
+    add_past_waiter(*previous, request);
     return check_past_instance(request, previous->last->instance_id);
   }
   auto& basis = own.steps[step.step_id].basis;
@@ -207,7 +201,7 @@ status past_dependencies::check_previous_keys(const check_past_step& request, ke
   // `depends_on_past`, so the earlier run has to check them.
   if (const auto* run = previous ? previous->current_run() : nullptr;
       run && request.past_steps && !request.past_steps->empty()) {
-    watch_for_repair(*previous, request);
+    add_past_waiter(*previous, request);
     return check_past_instance(request, run->instance_id);
   }
   send(step, past_step_checked{.step_uuid = request.step_uuid, .complete = true});
@@ -222,7 +216,7 @@ status past_dependencies::await_previous_key(const check_past_step& request, key
   const auto* run = is_coming || !has_run ? previous.current_run() : &*previous.last;
   past_step_checked response{.step_uuid = request.step_uuid,
                              .instance_id = run ? run->instance_id : 0,
-                             .is_watched = watch_for_repair(previous, request)};
+                             .is_watched = add_past_waiter(previous, request)};
   if (!is_coming && has_run && run->state == time_state::stopped
       && std::abs(ctx_.now - run->end_time) < shared_stop_delay_ms) {
     send(request.step, std::move(response));
@@ -234,15 +228,12 @@ status past_dependencies::await_previous_key(const check_past_step& request, key
       || (!is_coming && has_run && previous.key.kind == key_kind::sequence))
     return check_past_instance(request, response.instance_id);
   const auto removed = TUTTI_TRY(expiry_of(state_, response.instance_id, *ctx_.rows));
-  if (is_coming) {
-    response.is_watched = add_past_waiter(previous, request);
-  } else if (!has_run) {
-    response.failure = "is still queued";
-  } else if (removed.has_value()) {
-    response.instance_id = 0;
-    response.failure = "a deleted run " + past_failure_text(previous);
-  } else {
-    response.failure = past_failure_text(previous);
+  if (!is_coming) {
+    response.failure = has_run ? past_failure_text(previous) : "is still queued";
+    if (has_run && removed.has_value()) {
+      response.instance_id = 0;
+      response.failure.insert(0, "a deleted run ");
+    }
   }
   send(request.step, std::move(response));
   return unit{};

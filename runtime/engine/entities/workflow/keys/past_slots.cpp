@@ -1,4 +1,4 @@
-/// A run whose step has `waits_for_past` keeps its slot, so that a failure does not let the whole
+/// A run whose step waits for a repair keeps its slot, so that a failure does not let the whole
 /// queue start. It lends that slot to the queued runs of earlier keys, one at a time.
 ///
 /// A *slot* is one of the runs that may run at a time. For example, with one slot, Tuesday's run

@@ -43,10 +43,8 @@ struct options {
   std::size_t requests_max = 1024;
   /// Gets a line for each lost link, renewal and refused result. May be null; must not block.
   std::function<void(const std::string&)> log{};
-  /// Use 2 in new services: a signal event then has the same identity as in all other clients,
-  /// an expired cursor is always an error, `read_step` downloads large values, and the strings of
-  /// `params` have no references.
-  int edition = 1;
+  /// Has no effect; `connect` rejects any other value.
+  int edition = 2;
 };
 
 /// Spawns the client. Blocks only to exchange a token, for `patience` at most. The client ends by

@@ -23,7 +23,7 @@ namespace tutti::client {
 
 /// JSON text, for values that are no scalars. Among the params of a run, an object with the field
 /// `type` or `literal` is a definition: `{"type": "STRING", "value": "$RUN_DATE"}`. Only in its
-/// `value`, and in a `std::string` in edition 1, does `$` start a reference.
+/// `value` does `$` start a reference.
 struct json {
   std::string text;
 };
@@ -104,7 +104,7 @@ struct plan {
   json document; ///< the `ActionPlan` or `PushPlan` of the REST API
 };
 
-/// In edition 2, events without a `request_id` count once if their name and params are equal.
+/// Events without a `request_id` count once if their name and params are equal.
 struct send_signal {
   std::string name;
   values params{}; ///< texts and integers
@@ -114,7 +114,7 @@ struct send_signal {
 
 struct signal_sent {
   std::int64_t number = 0;
-  bool repeated = false; ///< in edition 2: the event existed, maybe from a retry of the library
+  bool repeated = false; ///< the event existed, maybe from a retry of the library
 };
 
 struct read_run {
@@ -130,7 +130,7 @@ struct run_info {
   json document; ///< all that the REST API tells
 };
 
-/// Reads the latest attempt. If it has finished, edition 2 downloads up to 256 MiB of large values.
+/// Reads the latest attempt. If it has finished, this downloads up to 256 MiB of large values.
 struct read_step {
   run_name run;
   std::string step;
@@ -160,15 +160,6 @@ typename Inspector::result_type inspect(Inspector& inspector, Value& content) {
   return inspection::visit_fields(inspector, content);
 }
 
-/// Keeps `auto [run, repeated] = started` valid, as it was before the struct had `warnings`.
-template <std::size_t Index, std::convertible_to<const started&> Started>
-auto&& get(Started&& response) {
-  if constexpr (Index == 0)
-    return std::forward<Started>(response).run;
-  else
-    return std::forward<Started>(response).repeated;
-}
-
 TUTTI_CLIENT_FIELDS(json, x.text);
 TUTTI_CLIENT_FIELDS(run_name, x.workflow, x.instance, x.run);
 TUTTI_CLIENT_FIELDS(accepted);
@@ -191,10 +182,3 @@ TUTTI_CLIENT_FIELDS(ask_why, x.run, x.step);
 TUTTI_CLIENT_FIELDS(reasons, x.sentences, x.document);
 
 } // namespace tutti::client
-
-template <>
-struct std::tuple_size<tutti::client::started> : std::integral_constant<std::size_t, 2> {};
-
-template <std::size_t Index>
-struct std::tuple_element<Index, tutti::client::started>
-  : std::tuple_element<Index, std::tuple<tutti::client::run_name, bool>> {};

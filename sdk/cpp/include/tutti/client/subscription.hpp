@@ -29,7 +29,7 @@ struct run_changes {
   std::uint64_t id = 0; ///< of the subscription
   std::vector<run_change> changes;
   std::string cursor; ///< lets a later subscription go on behind this batch
-  /// Changes were dropped. With edition 2, `project` or `signals`, that is `errc::expired` instead.
+  /// Always false: dropped changes end the subscription with `errc::expired`.
   bool missed = false;
   std::vector<signal_event> signals{};
 };

@@ -127,6 +127,7 @@ class StepFactory:
             "function": {"type": "STRING", "value": f"{BOOTSTRAP_MODULE}:{function}"},
             "args": mapping(arguments),
             "preload": {"type": "STRING_ARRAY", "value": [BOOTSTRAP_MODULE]},
+            "copy_bundle": {"type": "BOOLEAN", "value": False},
         }
         # Metaflow reads its settings on import. A warm parent, the process that tasks are forked
         # from, imports it without secrets, so it cannot be used if a setting is one.
