@@ -114,7 +114,8 @@ class Flows:
         args = command.split()
         self.tutti(*args)
         if "--only" not in args:
-            self.tutti("run", "watch", args[1].partition("/")[0], code=1 if broken or fails else 0)
+            workflow = args[2 if args[0] == "step" else 1].partition("/")[0]
+            self.tutti("run", "watch", workflow, code=1 if broken or fails else 0)
         return (self.directory / "calls").read_text().split()
 
 
@@ -162,14 +163,14 @@ def test_a_trial_reads_a_branch_and_an_untyped_result_but_not_for_other_params(f
 def test_the_results_of_a_loop_are_not_kept_for_another_answer(node, flows):
     flows.tutti("run", "approved", "-d")
     eventually(lambda: node.get("/approvals")["elements"])
-    assert flows.calls("approve approved 1 approval -p factor=2") == ["sum=6"]
+    assert flows.calls("step approve approved 1 approval -p factor=2") == ["sum=6"]
     assert "earlier answer" in flows.tutti("restart", "approved", "1", "record", code=4)
 
 
 def test_a_skipped_iteration_is_reported_to_its_reader(flows):
     flows.calls("run listed -d", broken="b")
     explained = " ".join(flows.tutti("why", "listed", "-o", "text").split())
-    assert flows.calls("skip listed/1/names[2]/item") == ["count=1"]
+    assert flows.calls("step skip listed/1/names[2]/item") == ["count=1"]
     assert "omit 1 of its iterations" in flows.tutti("logs", "listed", "1", "last")
     assert re.search(
         r"item \[b\]: RuntimeError: broken .*; 1 of 2 iterations failed \(2\)", explained
@@ -178,7 +179,7 @@ def test_a_skipped_iteration_is_reported_to_its_reader(flows):
 
 def test_zip_pairs_no_wrong_items_after_a_skipped_iteration(flows):
     flows.calls("run zipped -d", broken="a")
-    assert flows.calls("skip zipped/1/names[1]/item", fails=True) == []
+    assert flows.calls("step skip zipped/1/names[1]/item", fails=True) == []
     assert "wrong items" in flows.tutti("run", "errors", "zipped", "1", code=None)
 
 

@@ -137,6 +137,7 @@ def test_a_file_of_a_project_runs_as_a_trial(laptop, tmp_path):
         "tutti.yaml": "project: {name: sales}",
         "flow.py": FLOW,
         "in.txt": "rows",
+        ".tuttiignore": "in.txt",
     }.items():
         (tmp_path / name).write_text(text)
     summary = json.loads(

@@ -20,7 +20,7 @@ ACCEPTED = [
     "z, e, r, p = zip(xs, xs), enumerate(xs), reversed(xs), itertools.product(xs, [1])\n"
     "return bool(zip(xs, [])), isinstance(r, list), list(z), list(e), list(e), [x for x in r], [x for x in r], list(p), list(p)",
     "ys = [n]\nz = zip(ys, xs)\nys.append(7)\nreturn dict(z), list(itertools.islice(enumerate(reversed(xs), 1), 1)), sorted(iter(xs))",
-    "return [(i, y) for i, y in enumerate([inc(T, x) for x in tutti.each(xs)])], dict(zip(xs, (inc(T, x) for x in tutti.each(xs))))",
+    "return [(i, y) for i, y in enumerate([inc(T, x) for x in tutti.each(xs)])], dict(zip(xs, [inc(T, x) for x in tutti.each(xs)]))",
     "return [inc(T, i + a) for i, (a, _) in tutti.each(enumerate(zip(xs, xs)))]",
     "d = {x: n for x in xs}\nreturn f'{d.keys()} {d.values()}', d.values() == [n, n], isinstance(d.items(), list), list(d)",
     "return list(zip(itertools.repeat(n), xs, xs)), [inc(T, x + k) for x, k in zip(tutti.each(xs), itertools.repeat(1))]",

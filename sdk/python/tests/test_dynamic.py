@@ -289,9 +289,7 @@ def test_a_second_restart_does_not_repeat_items_with_new_uuids_unless_the_call_i
 
 
 def test_a_restart_after_a_cleanup_does_not_replace_a_uuid_silently(run_version, journal):
-    body = (
-        "try: do('open'); key = tutti.uuid(); {}; do(str(key)); {}\n    finally: do('close')".format
-    )
+    body = "try:\n        do('open'); key = tutti.uuid()\n        {}; do(str(key)); {}\n    finally: do('close')".format
     failure(run_version(body("pass", "1 / 0")))
     first = journal().split()[1]
     assert "a new value of tutti.uuid()" in failure(run_version(body("pass", "do('b')")))

@@ -372,19 +372,18 @@ def test_a_side_effect_at_the_push_gets_a_warning(body, warning, tmp_path):
 
 
 @pytest.mark.filterwarnings("error")
-def test_files_and_variables_can_be_read_at_the_push(tmp_path, capsys):
-    (tmp_path / "sizes.txt").write_text("1\n2\n")
-    flow = load(
-        tmp_path,
+def test_files_and_variables_can_be_read_at_the_push(project, capsys):
+    flow = project(
         """
-@tutti.workflow
-def flow():
+from control_flow import add
+def main():
     print("reading", os.environ.get("NO_SUCH_VARIABLE", "sizes"))
     with open(os.path.join(os.path.dirname(__file__), "sizes.txt")) as file:
         for line in file:
             add(int(line))
 """,
-    )["flow"]
+        {"sizes.txt": "1\n2\n"},
+    )
     code = flow.function.__code__
     assert list(steps_of(flow)) == ["add", "add_2"]
     assert capsys.readouterr().out == "reading sizes\n"
