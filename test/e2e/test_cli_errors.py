@@ -4,13 +4,14 @@ import json
 import re
 
 import pytest
+from yaml_format import maestro_format
 
 HEAD = "workflow:\n  id: {}\n  owner: ana\n"
 INTERNALS = re.compile(r"Exception|[Mm]aestro|BAD_REQUEST|NOT_FOUND|refused|java\.")
 
 
 def single_job(name, job):
-    return HEAD.format(name) + f"  n: 1\n  jobs:\n    - job: {job}\n"
+    return HEAD.format(name) + f"  params: {{n: 1}}\n  jobs:\n    - job: {job}\n"
 
 
 def error_of(done):
@@ -55,7 +56,7 @@ def test_rejected_actions_show_no_internal_phrases(node):
         ("{id: a, type: shel}", r"6:26: error: .*shel"),
         ("{id: a, type: noop, transition: [a]}", r"6:\d+: error: .*cycle"),
         ("{id: a b, type: noop}", r"6:17: error: .*a b"),
-        ('{id: a, type: noop, "!x": "1 +*"}', r"6:\d+: error: .*syntax error"),
+        ('{id: a, type: noop, params: {"!x": "1 +*"}}', r"6:\d+: error: .*syntax error"),
     ],
 )
 def test_an_error_in_a_definition_has_its_position(node, command, job, expected):
@@ -79,14 +80,19 @@ def test_validate_keeps_its_json_and_adds_diagnostics(node):
     )
 
 
-def test_a_missing_owner_is_explained(node):
+def test_a_missing_owner_in_maestro_s_format_is_explained(node):
     text = "workflow:\n  id: orphan\n  jobs:\n    - job: {id: a, type: noop}\n"
-    assert "add the line 'owner: NAME'" in node.tutti("push", node.file(text), code=4).stderr
+    with maestro_format():
+        file = node.file(text)
+    assert "add the line 'owner: NAME'" in node.tutti("push", file, code=4).stderr
 
 
 def test_a_failed_expression_shows_no_java_exception(node):
     printed = node.run(
-        single_job("divide", '{id: a, type: noop, "!x": "n / (n - 1)"}'), "-o", "text", code=1
+        single_job("divide", '{id: a, type: noop, params: {"!x": "n / (n - 1)"}}'),
+        "-o",
+        "text",
+        code=1,
     ).stdout
     printed += "".join(
         node.tutti(*words, "-o", "text").stdout

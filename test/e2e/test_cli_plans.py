@@ -13,8 +13,8 @@ ORDERS = """workflow:
   owner: ana
   params: {target: prod}
   jobs:
-    - job: {id: extract, type: noop}
-    - job: {id: load, type: shell, script: "test $target = staging", retry: {errors: 0}, needs: [extract]}
+    - job: {id: extract, type: noop, transition: [load]}
+    - job: {id: load, type: shell, script: "test $target = staging", retry: {errors: 0}}
 """
 
 

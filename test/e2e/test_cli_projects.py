@@ -167,7 +167,7 @@ def test_commands_use_the_built_in_sdk_if_the_interpreter_has_none(node, project
     venv.create(project / ".venv", symlinks=True)
     bare = {"PYTHONPATH": "", "TUTTI_SERVER": node.url}
     tutti(project, "validate", "flow.py", **bare)
-    tutti(project, "push", ".", **bare)
+    tutti(project, "push", "flow.py", **bare)
     assert "0.25" in tutti(project, "run", "flow.py:single", **bare).stdout
     assert "0.25" in tutti(project, "debug", "single", 1, "invert", **bare).stdout
     (project / "flow.py").write_text("import tutti\nraise ValueError('at import')\n")

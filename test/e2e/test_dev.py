@@ -194,6 +194,7 @@ def test_only_a_local_run_gets_the_files_that_git_does_not_track(code, start_dev
         "import tutti\n@tutti.step\ndef read() -> None:\n    open('rows.csv')\n"
         "@tutti.workflow\ndef untracked() -> None:\n    read()\n"
     )
+    subprocess.run(["git", "add", "flow.py"], cwd=code, check=True)
     sdk = {"PYTHONPATH": str(ROOT / "sdk/python/src"), "TUTTI_PYTHON": sys.executable}
     dev = start_dev("--port", "0", "--no-in-place", **sdk)
     dev.tutti("run", "untracked")
@@ -264,7 +265,7 @@ def test_a_file_that_cannot_be_pushed_is_listed_and_concerns_only_its_workflows(
 def test_saving_another_file_neither_enables_a_workflow_nor_repeats_a_notice(code, start_dev):
     (code / "flow.py").write_text(FLOW)
     (file := code / "a.yaml").write_text(shell_workflow("a", "echo one"))
-    dev = start_dev("--port", "0")
+    dev = start_dev("--port", "0", "--no-in-place")  # A push in place has no notice.
     for name in ("a", "flow"):
         dev.tutti("workflow", "disable", name)
     for name, text in {
@@ -305,7 +306,9 @@ def test_the_server_of_one_run_shows_nested_output_and_prints_a_notice_once(code
     variables = {"HOME": str(tmp_path), "PATH": "/usr/bin:/bin", "TUTTI_SHARDS": "2"}
     shown = run_on_terminal(["run", "flow.py:calls"], code, variables)
     assert shown.count("] said called") == 1 and " called.txt\n" in shown
-    first, second = (run_on_terminal(["run", "flow.py:loop"], code, variables) for _ in range(2))
+    first, second = (
+        run_on_terminal(["run", "flow.py:loop", "--no-in-place"], code, variables) for _ in range(2)
+    )
     assert first.count("] said x") == first.count("] said y") == 1
     assert "Steps run with" in first and "Steps run with" not in second
     assert second.startswith("imported")
@@ -365,7 +368,7 @@ def test_a_failed_run_names_the_command_that_starts_its_server_in_place_again(co
     (code / "flow.py").write_text(FLOW.replace('"one"', '"wrong"'))
     variables = {"HOME": str(tmp_path), "PATH": "/usr/bin:/bin", "TUTTI_SHARDS": "1"}
     shown = run_on_terminal(["run", "flow.py", "--data", str(tmp_path / "d")], code, variables, 1)
-    assert f"tuttid --data {tmp_path}/d --in-place '{code}'" in shown
+    assert f'tuttid --data {tmp_path}/d --in-place "{code}"' in shown
 
 
 def test_a_file_of_a_project_has_its_env_file_in_every_directory(code, tmp_path):

@@ -72,14 +72,13 @@ bool is_trusted_directory(const std::filesystem::path& directory) {
 }
 
 /// Fails with installation advice unless the interpreter can find the package.
-status require_package(const dev_python& selected, const python_package& package) {
-  if (!selected.sdk.empty())
-    return unit{};
+status require_package(const invocation& call, const dev_python& selected,
+                       const python_package& package) {
   const auto& python = selected.interpreter;
   const auto code = run_child(
     {python, "-c", "import importlib.util as u, sys; sys.exit(not u.find_spec(sys.argv[1]))",
      std::string{package.probe}},
-    child_output::none);
+    child_output::none, package_variables(call, package, selected));
   if (!code)
     return bad_request("cannot run the Python interpreter '" + python + "': " + code.error().message
                        + "; activate a virtual environment, or set TUTTI_PYTHON");
@@ -103,8 +102,8 @@ struct export_call {
 };
 
 /// Explains a failed export. A missing package or interpreter takes precedence over the exit code.
-error export_failure(const export_call& what, const result<int>& code) {
-  TUTTI_TRY(require_package(what.python, what.package));
+error export_failure(const invocation& call, const export_call& what, const result<int>& code) {
+  TUTTI_TRY(require_package(call, what.python, what.package));
   TUTTI_TRY(code);
   auto message = "cannot load the workflows of " + what.argument;
   if (*code != export_rejected)
@@ -165,7 +164,7 @@ result<definition_set> export_into(const invocation& call, const std::filesystem
   const auto code = run_child(std::move(words), what.shown, variables);
   const auto text = read_exported_file(directory / "manifest.json");
   if (!code || *code != 0 || !text)
-    return export_failure(what, code);
+    return export_failure(call, what, code);
   const auto manifest = read_json(*text);
   if (!manifest || number_of(*manifest, "format") != manifest_format
       || !member(*manifest, "workflows").is_array())
@@ -273,7 +272,7 @@ exit_code run_python_command(const invocation& call, const python_package& packa
   const auto python = python_for(call, package, "./file");
   if (!python)
     return report(call, python.error());
-  if (const auto installed = require_package(*python, package); !installed)
+  if (const auto installed = require_package(call, *python, package); !installed)
     return report_usage(call, installed.error().message);
   std::vector<std::string> words{python->interpreter, "-m", module};
   words.insert(words.end(), arguments.begin(), arguments.end());

@@ -92,7 +92,7 @@ TEST_CASE("convert tells the mistakes of a file") {
 
 TEST_CASE("schema prints JSON") {
   shell sh;
-  CHECK(sh.run({"schema"}) == exit_code::ok);
+  CHECK(sh.run({"workflow", "schema"}) == exit_code::ok);
   const auto schema = read_json(sh.said());
   REQUIRE(schema);
   CHECK(text_of(*schema, "$schema") == "http://json-schema.org/draft-07/schema#");

@@ -501,14 +501,13 @@ TEST_CASE("run of an id starts the version that is asked for") {
   CHECK(sh.run({"run", "wf", "--version", "2", "-s", server.url()}) == exit_code::ok);
 }
 
-TEST_CASE("a start that is repeated keeps its request id and finds its run") {
+TEST_CASE("a start that is repeated keeps its request id and looks for its run") {
   fake_server server;
   answer_run(server, "SUCCEEDED", "SUCCEEDED");
   const std::string start = "POST /api/v3/workflows/wf/versions/default/actions/start";
   server.answer(start, 503, "{}");
   server.answer(start, 200,
                 R"({"workflow_id":"wf","workflow_instance_id":0,"status":"DUPLICATED"})");
-  server.answer("GET /api/v3/workflows/wf/instances", 200, R"({"elements":[]})");
   shell sh;
   CHECK(sh.run({"run", "wf", "-s", server.url()}) == exit_code::refused);
   std::vector<std::string> ids;
@@ -517,7 +516,7 @@ TEST_CASE("a start that is repeated keeps its request id and finds its run") {
       ids.push_back(text_of(*read_json(x.body), "request_id"));
   REQUIRE(ids.size() == 2);
   CHECK(ids[0] == ids[1]);
-  CHECK(contains(sh.complained(), ids[0]));
+  CHECK(server.asked().back().path == "/api/v3/workflows/wf/requests/" + ids[0]);
 }
 
 TEST_CASE("a repeated start asks for the run of its request id") {
@@ -543,8 +542,9 @@ TEST_CASE("a list of signals follows short pages and prints no control character
 TEST_CASE("mistakes of a file are told without its control characters") {
   scratch_file file{".json", R"({"workflow":{"\u001b[2J":1}})"};
   shell sh;
-  for (const auto* name : {"validate", "convert"}) {
-    CHECK(sh.run({name, file.name()}) == exit_code::refused);
+  for (const auto& line :
+       {words{"validate", file.name()}, words{"workflow", "convert", file.name()}}) {
+    CHECK(sh.run(line) == exit_code::refused);
     CHECK(contains(sh.complained(), " [2J"));
   }
 }
