@@ -19,7 +19,8 @@ final class TrackedFiles {
 
   /** The names relative to the directory. Empty outside a checkout, and if Git cannot run. */
   static Set<String> below(Path directory) {
-    var git = new ProcessBuilder("git", "-C", directory.toString(), "ls-files", "-z", "--recurse-submodules").redirectError(ProcessBuilder.Redirect.DISCARD);
+    var git = new ProcessBuilder("git", "-C", directory.toString(), "ls-files", "-z", "--recurse-submodules");
+    git.redirectError(ProcessBuilder.Redirect.DISCARD);
     git.environment().keySet().removeAll(REPOSITORY_VARIABLES);
     try (var output = git.start().getInputStream()) {
       String[] names = new String(output.readAllBytes(), StandardCharsets.UTF_8).split("\0");

@@ -73,9 +73,9 @@ public final class Tutti {
   private void checkUndecidedFiles(Workflow workflow) {
     var names = workflow.bundles.values().stream().flatMap(bundle -> bundle.undecided().stream()).map(String::valueOf).distinct().toList();
     if (!names.isEmpty() && TrackedFiles.isShared(transport)) {
-      throw new DefinitionException("the server is shared, so others could download these files, which Git does not track: " + BundleFiles.listed(names)
-          + ". Run `git add` in a checkout for those that steps need. Or list each in a .tuttiignore file beside it: !NAME uploads a file or "
-          + "directory, and NAME leaves it out");
+      throw new DefinitionException("the server is shared, so others could download these files, which Git does not track: "
+          + BundleFiles.listed(names) + ". Run `git add` in a checkout for those that steps need. Or list each in a .tuttiignore file beside it: "
+          + "!NAME uploads a file or directory, and NAME leaves it out");
     }
   }
 
