@@ -19,12 +19,14 @@ import zipfile
 TIMEOUT = 1200
 WHEEL = "greeting-1.0-py3-none-any.whl"
 LOCKED = """\
+tutti: 2
 workflow:
   id: locked
   owner: ana
   jobs: [job: {id: greet, bundle: ./code, python: {function: "report:greet"}}]
 """
 DATA = """\
+tutti: 2
 workflow:
   id: data
   owner: ana
@@ -36,7 +38,7 @@ workflow:
         input_files: {sales.csv: receive/sales.csv}
         copy: {from: {path: sales.csv}, to: {connection: shop, table: sales}, mode: replace}
     - job: {id: query, sql: {connection: duck, query: select 6 * 7 as answer}}
-    - job: {id: show, type: shell, script: 'echo "the answer is ${answer@query}"'}
+    - job: {id: show, type: shell, script: 'echo "the answer is $query__answer"'}
 """
 
 
@@ -67,6 +69,7 @@ version = "1.0"
 wheels = [{{ path = "{WHEEL}", hashes = {{ sha256 = "{digest}" }} }}]
 """)
     (code / "report.py").write_text("import greeting\n\ndef greet():\n    print(greeting.TEXT)\n")
+    (code / ".tuttiignore").write_text(f"!pylock.toml\n!report.py\n!{WHEEL}\n")
     (directory / "locked.yaml").write_text(LOCKED)
     return directory / "locked.yaml"
 

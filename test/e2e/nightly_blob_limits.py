@@ -58,7 +58,7 @@ def test_a_file_above_5_gib_passes_through_s3(start_node, tmp_path, request):
     request.addfinalizer(minio.stop)
     minio.make_bucket("tutti")
     node = start_node("--shards", 1, *minio.options("tutti/large"))
-    write = "for size in 1M 300M 3G 5G; do truncate -s $$size made; echo $$size >> made; done"
+    write = "for size in 1M 300M 3G 5G; do truncate -s $size made; echo $size >> made; done"
     steps = [
         {"id": "a", "script": write, "output_files": ["made"], "transition": ["b"]},
         {"id": "b", "script": write + "; cmp made got && rm got", "input_files": {"got": "a/made"}},
@@ -66,11 +66,9 @@ def test_a_file_above_5_gib_passes_through_s3(start_node, tmp_path, request):
     jobs = [
         {"job": step | {"type": "shell", "retry": {"errors": 0, "platform": 0}}} for step in steps
     ]
-    (tmp_path / "large.yaml").write_text(
-        "workflow: " + json.dumps({"id": "large", "owner": "ana", "jobs": jobs})
-    )
+    file = node.file("workflow: " + json.dumps({"id": "large", "owner": "ana", "jobs": jobs}))
     subprocess.run(
-        [BIN / "tutti", "run", tmp_path / "large.yaml", "--server", node.address],
+        [BIN / "tutti", "run", file, "--server", node.address],
         check=True,
         timeout=1200,
     )

@@ -15,7 +15,7 @@ from minio_harness import Minio
 from s3_harness import S3Proxy
 from test_kubernetes import TEMPLATE
 
-WORKFLOW = "workflow: {id: hello, owner: ana, jobs: [job: {id: a, type: shell, script: 'seq 5000 | tee numbers', output_files: [numbers]}]}"
+WORKFLOW = "tutti: 2\nworkflow: {id: hello, owner: ana, jobs: [job: {id: a, type: shell, script: 'seq 5000 | tee numbers', output_files: [numbers]}]}"
 
 
 @pytest.fixture(scope="module")

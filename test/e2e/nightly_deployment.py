@@ -16,7 +16,7 @@ from deployment_harness import compose_services, manifests, pod_environment
 from harness import PATIENCE, ROOT, eventually
 
 USER = 10001
-WORKFLOW = "workflow: {id: hello, owner: ana, jobs: [{job: {id: a, type: shell, script: 'python3 -c \"print(6 * 7)\"'}}]}"
+WORKFLOW = "tutti: 2\nworkflow: {id: hello, owner: ana, jobs: [{job: {id: a, type: shell, script: 'python3 -c \"print(6 * 7)\"'}}]}"
 
 
 def run(*command, **keywords):

@@ -25,7 +25,8 @@ class Step(User):
             node,
             workflow,
             owner,
-            type="hold",
+            type="worker",
+            sub_type="hold",
             secrets={
                 f"S{n}": {"secret": f"{one}/*", "as": "file"} for n, one in enumerate(prefixes)
             },

@@ -12,9 +12,8 @@ RANGE = ("--from", "2024-01-01", "--to", "2024-01-02")
 
 
 def push(node, name, keys=""):
-    node.push(
-        f"workflow: {{id: {name}, owner: ana, {keys} jobs: [job: {{id: a, type: {name}, retry: {{errors: 0}}}}]}}"
-    )
+    job = f"{{id: a, type: worker, sub_type: {name}, retry: {{errors: 0}}}}"
+    node.push(f"workflow: {{id: {name}, owner: ana, {keys} jobs: [job: {job}]}}")
 
 
 def finish_next_job(node, name, status="succeeded"):
@@ -88,7 +87,7 @@ def test_a_dry_run_warns_that_the_run_strategy_rejects_the_backfill(node):
 
 
 def test_a_time_that_cannot_restart_does_not_hold_back_the_others(node):
-    invalid_on_first = '"!x<long>": "1 / (RUN_TS - 1704067200000)",'
+    invalid_on_first = 'params: {"!x<long>": "1 / (RUN_TS - 1704067200000)"},'
     push(node, "partly")
     node.tutti("backfill", "partly", *RANGE)
     for _ in range(2):
@@ -117,7 +116,7 @@ def test_a_backfill_runs_a_trigger_that_has_taken_the_position_of_another(node, 
         partition_harness.push(
             node,
             name,
-            region="none",
+            params={"region": "none"},
             schedule=[{"cron": "0 0 6 1 1 ? 2024,2099", "params": {"region": x}} for x in version],
         )
         node.tutti("backfill", name, *RANGE, "--wait")
@@ -128,7 +127,7 @@ def test_a_backfill_by_days_keeps_its_intervals_in_a_resume(node):
     partition_harness.push(
         node,
         "days",
-        since="$DATA_INTERVAL_START",
+        params={"since": "$DATA_INTERVAL_START"},
         schedule={"cron": "0 0 6 * * ? 2023,2024,2099", "params": {"n": 1}},
     )
     node.tutti("workflow", "pause", "days")
@@ -138,7 +137,7 @@ def test_a_backfill_by_days_keeps_its_intervals_in_a_resume(node):
     partition_harness.push(
         node,
         "days",
-        since="$DATA_INTERVAL_START",
+        params={"since": "$DATA_INTERVAL_START"},
         schedule={"cron": "0 0 6 1 * ? 2023,2024,2099", "params": {"n": 1}},
     )
     node.tutti("workflow", "resume", "days")

@@ -24,7 +24,7 @@ def push(node, name, owner, *jobs):
 
 
 def held(kind):
-    return {"job": {"id": "work", "type": kind}}
+    return {"job": {"id": "work", "type": "worker", "sub_type": kind}}
 
 
 def in_loop(job):

@@ -37,8 +37,9 @@ def test_it_has_the_pinned_version():
 
 @pytest.mark.usefixtures("other_uv")
 def test_an_embedded_node_prefers_it_to_the_uv_in_the_path(tmp_path):
+    workflow = write_locked_workflow(tmp_path)
     done = subprocess.run(
-        [BIN / "tutti", "run", write_locked_workflow(tmp_path), "--data", tmp_path / "data"],
+        [BIN / "tutti", "run", workflow, "--no-in-place", "--data", tmp_path / "data"],
         capture_output=True,
         text=True,
         timeout=PATIENCE,

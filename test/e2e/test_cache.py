@@ -21,7 +21,7 @@ def definition(name, *jobs, **keys):
         else {"job": {"id": "only", "type": "shell", "retry": {"errors": 0}} | job}
         for job in jobs
     ]
-    return "tutti: 1\nworkflow: " + json.dumps({"id": name, "owner": "ana", "jobs": entries} | keys)
+    return "workflow: " + json.dumps({"id": name, "owner": "ana", "jobs": entries} | keys)
 
 
 def lookup(node, name):

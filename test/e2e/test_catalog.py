@@ -8,6 +8,7 @@ from harness import eventually
 from login_harness import LoginNode
 from partition_harness import push, start, wait_for_runs
 from role_harness import User
+from yaml_format import default_format
 
 
 @pytest.fixture(scope="module")
@@ -26,7 +27,7 @@ def reports(code=0, **data):
     return {
         "type": "shell",
         "retry": {"errors": 0},
-        "script": f"echo '{output}' > $$TUTTI_OUTPUT; exit {code}",
+        "script": f"cat > $TUTTI_OUTPUT <<END\n{output}\nEND\nexit {code}",
     }
 
 
@@ -151,13 +152,13 @@ def test_each_table_that_a_param_selects_keeps_its_checks(node):
 
     run(node, "reader", reports(reads=[table("param.a"), table("param.b")]))
     job = reports("${code}", writes=[table("param.${target}")], checks=[{"status": "${outcome}"}])
-    push(node, "generic", job, target="", outcome="", code="")
+    push(node, "generic", job, params={"target": "", "outcome": "", "code": ""})
     for arguments in [("a", "failed"), ("b", "passed"), ("b", "failed", "1")] + [
         ("c", "passed")
     ] * 5:
         load(*arguments)
     assert statuses() == [["failed"], ["failed"], ["passed"]]
-    push(node, "generic", job, target="", outcome="", code="0")
+    push(node, "generic", job, params={"target": "", "outcome": "", "code": "0"})
     load("a", "passed")
     assert statuses() == [["passed"], ["failed"], ["passed"]]
     run(node, "generic", reports(writes=[table("param.renamed")]))
@@ -168,14 +169,8 @@ def test_checks_in_dynamic_calls_belong_to_the_table_of_their_call(start_node):
     node, outcomes = start_node(), ("failed", "passed")
     driver = Driver(node).start("calls")
     for outcome in outcomes:
-        driver.run(
-            shell_call(
-                outcome,
-                reports(writes=[table(outcome)], checks=[{"status": outcome}])["script"].replace(
-                    "$$", "$"
-                ),
-            )
-        )
+        job = reports(writes=[table(outcome)], checks=[{"status": outcome}])
+        driver.run(shell_call(outcome, job["script"]))
     assert driver.finish() == "SUCCEEDED"
     assert [entry(node, f"dataset:db/{outcome}")["status"] for outcome in outcomes] == [
         "check_failed",
@@ -249,17 +244,19 @@ def test_a_connection_is_used_by_the_workflows_that_inherit_it(node):
     push(
         node,
         "inherits",
-        {"type": "mirror", "copy": {"mode": "append", "from": {"connection": "shop"}}},
+        {"type": "mirror", "params": {"copy": {"mode": "append", "from": {"connection": "shop"}}}},
     )
     push(
         node,
         "overrides",
         {
             "type": "mirror",
-            "copy": {
-                "mode": "append",
-                "from": {"connection": "shop"},
-                "to": {"connection": "shop"},
+            "params": {
+                "copy": {
+                    "mode": "append",
+                    "from": {"connection": "shop"},
+                    "to": {"connection": "shop"},
+                }
             },
         },
     )
@@ -274,11 +271,11 @@ def test_progress_has_row_counts_and_a_definition_keeps_generated(node):
         step.get("row_count")
         for step in node.get("/workflows/counted/instances/1/runs/1/progress")["steps"]
     ] == [0, None]
-    for header, is_field in (("tutti: 1\n", True), ("", False)):
-        node.push(
-            header
-            + "workflow: {id: marked, owner: ana, jobs: [job: {id: a, type: noop, generated: true}]}"
-        )
+    for is_field in (True, False):
+        with default_format(is_strict=is_field):
+            node.push(
+                "workflow: {id: marked, owner: ana, jobs: [job: {id: a, type: noop, generated: true}]}"
+            )
         step = node.get("/workflows/marked/versions/latest")["workflow"]["steps"][0]["step"]
         assert ("generated" in step, "generated" in step.get("params", {})) == (
             is_field,

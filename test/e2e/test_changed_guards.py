@@ -5,6 +5,7 @@ from harness import eventually
 from login_harness import LoginNode
 from role_harness import User, texts
 from test_restricted_params import DENIED, ONE_DAY, call, failure, push, restart, shell
+from yaml_format import maestro_format
 
 OPEN_NOTE = {"note": "none", "access_control": {"open_params": ["note"]}}
 TWO_COMMANDS = "a; pwd"
@@ -36,6 +37,7 @@ def set_allowed(user, name, *params):
 
 
 @pytest.mark.parametrize("read", ["note", "derived"])
+@maestro_format()
 def test_a_restart_restricts_a_value_that_is_no_longer_open(olga, bob, read):
     name = f"s.closed-{read}"
     push(olga, name, shell('echo "$$note"'), derived="${note}", **OPEN_NOTE)
@@ -46,6 +48,7 @@ def test_a_restart_restricts_a_value_that_is_no_longer_open(olga, bob, read):
     assert DENIED in failure(bob, instance, run=2)
 
 
+@maestro_format()
 def test_a_restart_follows_params_that_are_added_to_the_list_or_removed(olga, bob):
     # The start cannot see this use, so the step decides.
     push(
@@ -69,6 +72,7 @@ def test_a_restart_follows_params_that_are_added_to_the_list_or_removed(olga, bo
     assert DENIED in failure(bob, instance, run=4)
 
 
+@maestro_format()
 def test_a_resumed_backfill_restricts_a_value_that_is_no_longer_open(node, olga, bob):
     push(olga, "s.filled", shell('echo "$$note"'), **OPEN_NOTE)
     node.tutti("workflow", "pause", "s.filled")

@@ -83,7 +83,7 @@ def test_queued_steps_survive_a_drain_while_another_member_is_down(start_cluster
         "id": "a",
         "type": "shell",
         "retry": {"errors": 0, "platform": 0},
-        "script": f"until test -e {tmp_path}/go; do sleep 0.1; done; echo $$TUTTI_STEP_UUID >> {tmp_path}/ran",
+        "script": f"until test -e {tmp_path}/go; do sleep 0.1; done; echo $TUTTI_STEP_UUID >> {tmp_path}/ran",
     }
     first.push(
         "workflow: "

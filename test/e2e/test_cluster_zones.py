@@ -159,7 +159,7 @@ def test_without_a_quorum_lists_name_the_missing_shards_and_the_status_names_the
             response = node.call_once("GET", f"/api/v3/runs?{query}", None, None)
             assert (response.status, response.headers.get("Age")) == (503, None)
         assert node.get("/workflows?stale=true&partial=true")["missing_shards"]
-        for command in (("ps", "--all"), ("runs",)):
+        for command in (("workflow", "list"), ("runs",)):
             done = node.tutti(*command, "-o", "json", code=5)
             assert "the list is incomplete" in done.stderr
             assert json.loads(done.stdout)["elements"]

@@ -10,8 +10,9 @@ import tempfile
 
 import pytest
 from harness import BIN, Node
-from isolation_harness import RULES, Step, StrictStep, definition, job, need_cgroup, need_namespaces
+from isolation_harness import RULES, Step, definition, job, need_cgroup, need_namespaces
 from skips import not_applicable
+from yaml_format import maestro_format
 
 IMAGE = {"image": "localhost/tiny"}
 
@@ -73,14 +74,19 @@ def boxed(podman, tmp_path_factory):
 
 
 def test_a_step_runs_in_its_image_as_its_user(boxed):
-    assert (
-        "treated as a param"
-        not in boxed.push(definition("hints", [job(":", container=IMAGE)])).stderr
-    )
+    with maestro_format():
+        pushed = boxed.push(definition("hints", [job(":", container=IMAGE)]))
+    assert "treated as a param" not in pushed.stderr
     script = f"""echo $(id -u) $MADE $word /bin/*; cd {boxed.folder}; echo data/* l*; test -r $TUTTI_PARAMS &&
         echo '{{"n": 7}}' > $TUTTI_OUTPUT"""
     step = Step(
-        boxed, script, "boss", run_as="root", container=IMAGE, word="hi", sandbox={"network": False}
+        boxed,
+        script,
+        "boss",
+        run_as="root",
+        container=IMAGE,
+        params={"word": "hi"},
+        sandbox={"network": False},
     )
     assert step.output() == "0 here hi /bin/cat /bin/dd /bin/id /bin/sh /bin/sleep\ndata/* log\n"
     assert json.loads(step.end)["params"]["n"]["evaluated_result"] == 7
@@ -158,7 +164,7 @@ def test_a_container_gets_only_its_gpus_and_counts_them_from_zero(podman, tmp_pa
         prefix=("unshare", "-m", "sh", "-ec", script, "sh"),
     )
     try:
-        step = StrictStep(
+        step = Step(
             node,
             "echo $CUDA_VISIBLE_DEVICES $TUTTI_GPUS $GPU_4 ${GPU_5-no}",
             container=IMAGE,

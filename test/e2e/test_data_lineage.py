@@ -11,10 +11,8 @@ def reporting(reads=(), writes=(), namespace="postgres://db:5432"):
         key: [{"namespace": namespace, "name": name} for name in names]
         for key, names in (("reads", reads), ("writes", writes))
     }
-    return {
-        "type": "shell",
-        "script": f"echo '{json.dumps({'params': {}, 'artifacts': {'tutti_data': data}})}' > $$TUTTI_OUTPUT",
-    }
+    output = json.dumps({"params": {}, "artifacts": {"tutti_data": data}})
+    return {"type": "shell", "script": f"cat > $TUTTI_OUTPUT <<END\n{output}\nEND\n"}
 
 
 def datasets(node, name):
@@ -31,7 +29,7 @@ def test_a_late_table_affects_its_readers_and_everything_after_them(node):
         node,
         "model",
         reporting(["shop.public.orders"], ["shop.public.revenue"]) | {"announce": {"revenue": DAY}},
-        day="1",
+        params={"day": "1"},
         owner="bob",
     )
     push(node, "mail", start_on={"revenue": DAY}, owner="cleo", due="09:00")
@@ -76,7 +74,7 @@ def test_links_follow_the_latest_run_the_definition_and_a_deletion(node):
         "files",
         reporting(writes=["/out/$day.csv"], namespace="file"),
         reporting(["rates"]),
-        day="0",
+        params={"day": "0"},
     )
     for day in ("1", "2"):
         start(node, "files", day=day)
@@ -137,11 +135,14 @@ def test_a_source_joins_its_dataset_and_its_signal(node, tmp_path):
 
 
 def test_a_caller_is_linked_to_its_subworkflow(node):
-    push(node, "shared", {"wait_for": {"prices": DAY}, "announce": {"totals": DAY}}, day="1")
+    push(
+        node,
+        "shared",
+        {"wait_for": {"prices": DAY}, "announce": {"totals": DAY}},
+        params={"day": "1"},
+    )
     push(node, "report", start_on={"totals": DAY})
-    call = {
-        "subworkflow": {"id": "call", "subworkflow_id": "shared", "subworkflow_version": "default"}
-    }
+    call = {"subworkflow": {"id": "call", "workflow_id": "shared", "version": "default"}}
     for name in ("nightly", "weekly"):
         node.push("workflow: " + json.dumps({"id": name, "owner": "ana", "jobs": [call]}))
 

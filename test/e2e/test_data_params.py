@@ -10,11 +10,11 @@ workflow:
   owner: ana
   dag: sequential
   jobs:
-    - job: {id: find, type: noop, region: [north, south, north], "!orders<array<long>>": "ORDERS"}
+    - job: {id: find, type: noop, params: {region: [north, south, north], "!orders<array<long>>": "ORDERS"}}
     - foreach:
         id: each
         loop_rows: {region: "${region@find}", orders: "${orders@find}"}
-        jobs: [job: {id: show, type: noop, text: "${region}:${orders}"}]
+        jobs: [job: {id: show, type: noop, params: {text: "${region}:${orders}"}}]
 """
 
 
@@ -64,8 +64,8 @@ def test_loop_rows_survives_conversion_to_json_and_back(node):
 )
 def test_iso_dates_follow_their_plain_dates(node, override, utc, before):
     done = node.run(
-        """workflow: {id: iso, owner: ana, day: "${RUN_DATE_ISO}", jobs: [job: {id: a, type: noop, copy: $day,
-                       "!utc": RUN_DATE_ISO, before: "${RUN_DATE_MINUS_1_ISO}"}]}""",
+        """workflow: {id: iso, owner: ana, params: {day: "${RUN_DATE_ISO}"}, jobs: [job: {id: a, type: noop,
+            params: {copied: $day, "!utc": RUN_DATE_ISO, before: "${RUN_DATE_MINUS_1_ISO}"}}]}""",
         "-p",
         override,
     )
@@ -74,7 +74,7 @@ def test_iso_dates_follow_their_plain_dates(node, override, utc, before):
         name: param["evaluated_result"]
         for name, param in node.get("/workflows/iso/instances/latest/steps/a")["params"].items()
     }
-    assert (params["copy"], params["utc"]) == (utc, utc)
+    assert (params["copied"], params["utc"]) == (utc, utc)
     assert before in (None, params["before"])
 
 

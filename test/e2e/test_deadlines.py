@@ -134,7 +134,7 @@ def test_a_run_that_no_signal_has_started_is_reported_without_creating_an_instan
         "margins",
         3,
         NOOP,
-        team="sales",
+        params={"team": "sales"},
         signal_triggers=[{"definitions": {"prices.ready": {}}}],
         **hooks,
     )

@@ -34,9 +34,7 @@ def nora(node):
 
 
 def push(user, name, *jobs, code=0, **keys):
-    text = "tutti: 1\nworkflow: " + json.dumps(
-        {"id": name, "dag": "sequential", "jobs": jobs, **keys}
-    )
+    text = "workflow: " + json.dumps({"id": name, "dag": "sequential", "jobs": jobs, **keys})
     return user.node.tutti("push", user.node.file(text), token=user.token, code=code)
 
 

@@ -22,7 +22,9 @@ class Run:
         self.node, self.directory, self.name = node, directory, directory.name
         node.push(
             definition(
-                self.name, [job(PRELUDE + script, working_dir=str(directory), **keys)], day="1"
+                self.name,
+                [job(PRELUDE + script, working_dir=str(directory), **keys)],
+                params={"day": "1"},
             )
         )
         node.tutti("run", self.name, "--detach")
@@ -171,7 +173,9 @@ def test_after_a_failed_cancel_only_a_restart_with_the_same_inputs_gets_the_id(n
 
 
 def test_a_param_cannot_set_the_variables(node, tmp_path):
-    run = Run(node, tmp_path, "true", TUTTI_CANCEL="1", env={"TUTTI_EXTERNAL_ID": "other"})
+    run = Run(
+        node, tmp_path, "true", params={"TUTTI_CANCEL": "1"}, env={"TUTTI_EXTERNAL_ID": "other"}
+    )
     assert run.end() == "SUCCEEDED"
     assert run.starts == [":"]
 
