@@ -11,7 +11,7 @@ def start_sensors(node, count, script):
     job = {"type": "shell", "script": script, "retry": {"errors": 0, "backoff": "1s"}}
     jobs = [{"job": {"id": f"s{n}", **job}} for n in range(count)]
     node.push(
-        "tutti: 1\nworkflow: "
+        "tutti: 2\nworkflow: "
         + json.dumps(
             {
                 "id": "sensors",

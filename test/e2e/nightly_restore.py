@@ -23,7 +23,7 @@ CHILD = f"""workflow:
     - job:
         id: use
         type: shell
-        script: 'echo started >> GATE.log; {GATE}; wc -l < numbers; test $$WORD = horse-battery'
+        script: 'echo started >> GATE.log; {GATE}; wc -l < numbers; test $WORD = horse-battery'
         input_files: {{numbers: make/numbers}}
         secrets: {{WORD: {{secret: word}}}}
         {RETRY}
@@ -36,12 +36,12 @@ PARENT = f"""workflow:
         id: each
         concurrency: 2
         loop_params: {{number: [1, 2, 3]}}
-        jobs: [subworkflow: {{id: sub, subworkflow_id: child}}]
+        jobs: [subworkflow: {{id: sub, workflow_id: child}}]
     - while:
         id: pages
         loop_params: {{page: 1}}
         condition: page <= 2
-        jobs: [job: {{id: fetch, type: shell, script: 'echo started >> GATE.log; {GATE}', '!page<long>': page + 1, {RETRY}}}]
+        jobs: [job: {{id: fetch, type: shell, script: 'echo started >> GATE.log; {GATE}', params: {{'!page<long>': page + 1}}, {RETRY}}}]
     - job: {{id: sensor, type: noop, wait_for: {{landed: {{day: 1}}}}, announce: {{cleaned: {{day: 1}}}}}}
     - job: {{id: sign, approval: {{prompt: 'Ship?'}}}}
 """

@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 from test_strict_format import check_schema_agreement
+from yaml_format import maestro_format
 
 
 @pytest.mark.parametrize(
@@ -18,6 +19,7 @@ from test_strict_format import check_schema_agreement
         "warehouse-load",
     ],
 )
+@maestro_format()
 def test_an_example_prints_the_same_after_a_conversion(node, name):
     path = node.file(
         (Path(__file__).parents[1] / "fixtures" / "maestro_format" / f"{name}.yaml").read_text()

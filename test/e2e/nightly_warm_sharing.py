@@ -15,7 +15,7 @@ def test_warm_and_cold_starts_agree(server, call, code, mode):
         (
             chance.sample(sorted(LIBRARIES), chance.randint(1, 3)),
             chance.choice([{}, {}, *SHADOWS]),
-            chance.choice([{}, {}, {"flavor": "x"}]),
+            chance.choice([{}, {}, {"params": {"flavor": "x"}}]),
         )
         for _ in range(40)
     ]

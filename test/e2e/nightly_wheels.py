@@ -79,6 +79,7 @@ def greet() -> None:
         environment / "bin/tutti",
         "run",
         "greet.py",
+        "--no-in-place",
         "--data",
         tmp_path / "node/data",
         cwd=tmp_path,

@@ -69,7 +69,7 @@ def files_with(node, text):
 
 def token_of_a_step(node, owner="ana"):
     """Takes the job of a new run as a worker, and keeps it."""
-    push_job(node, "held", owner, type="hold")
+    push_job(node, "held", owner, type="worker", sub_type="hold")
     Run(node, "held")
     job = node.ok(
         "POST", "/workers/hold/poll", {"worker": "w", "wait_ms": 60000, "lease_ms": 600000}

@@ -10,6 +10,7 @@ import pytest
 from harness import eventually
 from login_harness import LoginNode
 from role_harness import MANUAL, User, definition, texts
+from yaml_format import maestro_format
 
 SCALARS = [
     None,
@@ -136,7 +137,7 @@ def workflow(
     params="country: de",
     schema="country: {enum: [de, fr]}",
 ):
-    return f"tutti: 1\nworkflow: {{id: {name}, owner: ana, params: {{{params}}}, param_schema: {{{schema}}}, jobs: [{jobs}], {keys}}}"
+    return f"tutti: 2\nworkflow: {{id: {name}, owner: ana, params: {{{params}}}, param_schema: {{{schema}}}, jobs: [{jobs}], {keys}}}"
 
 
 WRONG = 'invalid param [country]: expected one of ["de","fr"], found "DE"'
@@ -252,6 +253,7 @@ def test_a_push_rejects_what_no_run_could_use(node, keys, schema, message):
     assert done.returncode != 0 and message in done.stderr
 
 
+@maestro_format()
 def test_the_name_stays_a_param_in_the_maestro_format(node):
     node.run(
         "workflow: {id: old, owner: ana, country: DE, param_schema: {country: {enum: [de]}}, jobs: [job: {id: a, type: noop}]}"

@@ -9,7 +9,7 @@ LIKE_MAESTRO = "IOException: BAD_REQUEST - instance [w][1][2] [maestro id] for e
 
 
 def workflow(name, job):
-    return f"workflow:\n  id: {name}\n  owner: ana\n  n: 1\n  jobs:\n    - job: {job}\n"
+    return f"workflow:\n  id: {name}\n  owner: ana\n  params: {{n: 1}}\n  jobs:\n    - job: {job}\n"
 
 
 def definition(**params):
@@ -114,7 +114,8 @@ def test_a_validation_has_plain_findings(node):
 def test_timeline_events_gain_a_text_and_change_in_nothing_else(node):
     node.run(
         workflow(
-            "divide", '{id: a, type: noop, big: 9007199254740993, part: 1.50, "!x": "n / (n - 1)"}'
+            "divide",
+            '{id: a, type: noop, params: {big: 9007199254740993, part: 1.50, "!x": "n / (n - 1)"}}',
         ),
         code=1,
     )
@@ -148,5 +149,5 @@ def test_the_text_of_a_user_is_never_reworded(node):
     assert f"The process ended with exit code 3: {LIKE_MAESTRO}" in [
         event.get("text") for event in events
     ]
-    for words in [("why", "own", 1), ("errors", "own"), ("get", "own", 1, "a")]:
+    for words in [("why", "own", 1), ("run", "errors", "own"), ("get", "own", 1, "a")]:
         assert LIKE_MAESTRO in node.tutti(*words, "-o", "text").stdout

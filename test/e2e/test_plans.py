@@ -96,7 +96,7 @@ def test_each_action_has_a_dry_run_and_a_precondition_that_change_nothing(node):
 
 
 def test_a_second_user_with_the_same_plan_is_told_who_was_faster(node):
-    push(node, "pay", shell("pay", "test $amount = 2"), amount=1)
+    push(node, "pay", shell("pay", "test $amount = 2"), params={"amount": 1})
     instance = start(node, "pay")
     summary(node, instance, status="FAILED")
     body = INCOMPLETE | {"run_params": {"amount": {"type": "LONG", "value": 2}}}
@@ -217,8 +217,8 @@ def test_the_plan_of_a_skip_warns_that_a_declared_output_will_be_missing(node):
     push(
         node,
         "declared",
-        shell("count", "exit 1", rows=0),
-        shell("report", "echo ${rows@count}"),
+        shell("count", "exit 1", params={"rows": 0}),
+        shell("report", "echo $count__rows"),
         dag="sequential",
     )
     instance = start(node, "declared")

@@ -279,6 +279,7 @@ def test_uploads_pass_a_balancer_that_sends_each_request_to_another_member(
     assert Blobs(cluster[1], scope).piece(content(2 * MIB, seed=1), MIB).json["offset"] == 0
 
     workflow_file.with_name("ballast.bin").write_bytes(content(3 * MIB, seed=2))
+    workflow_file.with_name(".tuttiignore").write_text("!ballast.bin\n")
     with (
         Balancer(cluster) as balancer,
         running_executor(tmp_path / "executor", cluster, "--step-server", balancer.url),

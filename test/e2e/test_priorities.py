@@ -7,6 +7,7 @@ import re
 import pytest
 from harness import Node, eventually
 from role_harness import MANUAL
+from yaml_format import default_format, maestro_format, with_params
 
 NUMBERS = itertools.count(1)
 
@@ -58,7 +59,8 @@ class Workers:
         self.count = 0
 
     def job(self, label, **keys):
-        return {"job": {"id": "work", "type": self.name, "label": label} | keys}
+        job = {"id": "work", "type": "worker", "sub_type": self.name}
+        return {"job": job | with_params({"label": label}) | keys}
 
     def waiting(self):
         return sum(
@@ -215,19 +217,15 @@ def test_loops_and_subworkflows_inherit_the_priority_which_stays_a_param(node):
             ),
         )
     queue.add("ana", 1, "reads ${priority}", priority=1)
-    queue.add("ana", 1, "word", priority="high")
+    with maestro_format():
+        queue.add("ana", 1, "word", priority="high")
     assert queue.drain() == ["on_step", "explicit", "passed", "reads 1", "plain", "word"]
 
 
 def test_another_owner_passes_a_backlog_that_has_overflowed_the_queue(node):
     queue = Slots(node)
     # The queue holds at most 16 MiB of scripts.
-    backlog = queue.add(
-        "bulk",
-        100,
-        job={"script": f"echo bulk >> {queue.log} # ${{pad}}${{pad}}${{pad}}"},
-        pad="x" * 60_000,
-    )
+    backlog = queue.add("bulk", 100, job={"script": f"echo bulk >> {queue.log} # {'x' * 180_000}"})
     queue.add("other", 40)
     queue.open()
     order = eventually(
@@ -277,14 +275,17 @@ def test_memory_is_reserved_for_a_step_that_smaller_steps_keep_passing(start_nod
     assert order[order.index("plain") + 1 :][:2] == ["large", "small"]
 
 
-def test_invalid_priorities_and_weights_are_reported(node, tmp_path):
-    for value in ("high", 1000):
-        checked = node.tutti(
-            "validate",
-            node.file(
-                f"workflow: {{id: a, owner: ana, jobs: [job: {{id: a, type: noop, priority: {value}}}]}}"
-            ),
+@pytest.mark.parametrize("value", ["high", 1000])
+@pytest.mark.parametrize(("is_strict", "code"), [(True, 4), (False, 0)])
+def test_an_invalid_priority_is_reported(node, value, is_strict, code):
+    with default_format(is_strict=is_strict):
+        file = node.file(
+            f"workflow: {{id: a, owner: ana, jobs: [job: {{id: a, type: noop, priority: {value}}}]}}"
         )
-        assert "-100 to 100" in checked.stdout + checked.stderr
+    checked = node.tutti("validate", file, code=code)
+    assert "-100 to 100" in checked.stdout + checked.stderr
+
+
+def test_an_invalid_weight_is_reported(tmp_path):
     with pytest.raises(AssertionError, match="owner-weights"):
         Node(tmp_path, "--owner-weights", "ana=0")

@@ -120,7 +120,7 @@ def test_the_dependents_of_a_project_are_the_users_outside_it(node):
             }
         },
     ]
-    node.push("tutti: 1\nworkflow: " + json.dumps({"id": "report", "jobs": jobs}))
+    node.push("tutti: 2\nworkflow: " + json.dumps({"id": "report", "jobs": jobs}))
     pages = [node.get("/projects/shop/dependents?first=1")]
     while cursor := pages[-1]["page_info"]["end_cursor"]:
         pages.append(node.get(f"/projects/shop/dependents?first=1&cursor={cursor}"))

@@ -4,6 +4,7 @@ import re
 
 import pytest
 from harness import ROOT, eventually
+from yaml_format import maestro_format
 
 PROBLEM = {"Accept": "application/json, application/problem+json"}
 
@@ -131,12 +132,12 @@ def test_a_start_names_the_undefined_parameter(finished):
 @pytest.mark.parametrize(
     "keys",
     [
-        "  price: $USD\n",
+        "  params: {price: $USD}\n",
         "  time_triggers: [{type: CRON, cron: '0 1 * * *', params: {price: {type: STRING, value: $USD}}}]\n",
     ],
 )
 def test_an_undefined_parameter_in_a_definition_gets_advice(node, keys):
-    definition = workflow("dollar", "id: a, type: noop", keys=keys)
+    definition = "tutti: 2\n" + workflow("dollar", "id: a, type: noop", keys=keys)
     headers = PROBLEM | {"Content-Type": "application/yaml"}
     for method, path in (("POST", "/workflows/yaml"), ("PUT", "/workflows/actions/validate/yaml")):
         problem = node.call(method, path, definition, headers).json
@@ -169,7 +170,9 @@ def test_an_invalid_definition_has_locations(node):
     assert problem["reason"] == "invalid_definition"
     assert problem["fields"]["locations"][0]["line"] in (5, 6)
     unowned = workflow("unowned", "id: a, type: noop").replace("  owner: ana\n", "")
-    assert node.call("POST", "/workflows/yaml", unowned, headers).json["reason"] == "owner_required"
+    with maestro_format():
+        problem = node.call("POST", "/workflows/yaml", unowned, headers).json
+    assert problem["reason"] == "owner_required"
 
 
 def test_each_failure_has_its_reason(node):
@@ -178,13 +181,13 @@ def test_each_failure_has_its_reason(node):
         node,
         "failing",
         f"id: exit, {once}, script: 'echo boom >&2; exit 3'",
-        f"id: signal, {once}, script: 'kill -9 $$$$'",
+        f"id: signal, {once}, script: 'kill -9 $$'",
         f"id: slow, {once}, script: 'sleep 600', timeout: 1",
         "id: program, type: shell, command: [/no/such/program]",
         "id: directory, type: shell, command: [ls], working_dir: relative",
         "id: secret, type: shell, script: ls, secrets: {KEY: {secret: absent}}",
-        "id: outputs, type: shell, script: 'echo { > $$TUTTI_OUTPUT'",
-        "id: expression, type: noop, '!x<long>': '1 / (workflow_id == \"failing\" && workflow_instance_id == 1 ? 0 : 1)'",
+        "id: outputs, type: shell, script: 'echo { > $TUTTI_OUTPUT'",
+        "id: expression, type: noop, params: {'!x<long>': '1 / (workflow_id == \"failing\" && workflow_instance_id == 1 ? 0 : 1)'}",
         keys="  dag: parallel\n",
     )
     assert await_reason(node, "failing", "exit", "exit_code")["fields"] == {

@@ -33,7 +33,7 @@ def test_a_restart_prints_which_steps_keep_results_of_old_params(node):
             """
         job: {id: prepare, type: shell, script: echo $path},
         job: {id: load, type: shell, script: echo $path; test $table = orders, retry: {errors: 0}}""",
-            "dag: sequential, table: ordrs, path: /data/$table,",
+            "dag: sequential, params: {table: ordrs, path: /data/$table},",
         ),
         code=1,
     )
@@ -53,7 +53,7 @@ def test_an_iteration_with_a_new_value_shows_no_step_of_the_old_one(node):
         foreach: {id: l, dag: sequential, loop_params: {'!x<array<string>>': "list.split(',')"}, jobs: [
             job: {id: a, type: shell, script: test $x != new, retry: {errors: 0}},
             job: {id: b, type: shell, script: echo ran $x; false, retry: {errors: 0}}]}""",
-            "list: old,",
+            "params: {list: old},",
         ),
         code=1,
     )
@@ -62,11 +62,11 @@ def test_an_iteration_with_a_new_value_shows_no_step_of_the_old_one(node):
     assert "ran old" not in node.tutti("logs", "moved/1/l[x=new]/b", code=None).stdout
 
 
-ECHO_LOOP = """foreach: {id: l, loop_params: {i: [0]}, jobs: [job: {id: a, type: shell, script: "echo $v '$conf'"}]}"""
+ECHO_LOOP = """foreach: {id: l, loop_params: {i: [0]}, jobs: [job: {id: a, type: shell, script: 'echo "$v $conf"'}]}"""
 
 
 def test_params_for_an_iteration_reach_its_steps_or_give_a_cause(node):
-    node.run(workflow("single", ECHO_LOOP, "v: 1, conf: none,"))
+    node.run(workflow("single", ECHO_LOOP, "params: {v: 1, conf: none},"))
     restart(node, "single", "l[i=0]", "--from-beginning", "-p", 'conf={"a":1}')
     assert status_at_end(node, "single", 2) == "SUCCEEDED"
     assert node.tutti("logs", "single/1/l[i=0]/a").stdout.strip() == '1 {"a":1}'
@@ -77,7 +77,7 @@ def test_params_for_an_iteration_reach_its_steps_or_give_a_cause(node):
 
 
 def test_params_that_no_step_would_get_are_rejected(node):
-    node.push(workflow("done", ECHO_LOOP, "v: 1, conf: none,"))
+    node.push(workflow("done", ECHO_LOOP, "params: {v: 1, conf: none},"))
     node.run(workflow("caller", "subworkflow: {id: s, workflow_id: done}"))
     assert (
         "iteration has succeeded"
@@ -95,7 +95,7 @@ def test_params_that_no_step_would_get_are_rejected(node):
 
 
 def test_a_restart_warns_of_a_misspelled_param(node):
-    node.run(workflow("typo", "job: {id: a, type: noop}", "table: orders,"))
+    node.run(workflow("typo", "job: {id: a, type: noop}", "params: {table: orders},"))
     assert (
         "no param 'tabel'" in restart(node, "typo", "--from-beginning", "-p", "tabel=users").stderr
     )
@@ -115,9 +115,9 @@ def test_a_job_in_a_loop_reads_a_step_before_the_loop(node):
     text = workflow(
         "outer",
         """
-        job: {id: extract, type: noop, raw: /data/raw},
+        job: {id: extract, type: noop, params: {raw: /data/raw}},
         foreach: {id: l, loop_params: {t: [orders]}, jobs: [
-            job: {id: one, type: shell, script: 'echo $t ${raw@extract}'}]}""",
+            job: {id: one, type: shell, script: 'echo $t $extract__raw'}]}""",
         "dag: sequential,",
     )
     assert "it reads" not in node.tutti("validate", node.file(text)).stderr
@@ -125,13 +125,11 @@ def test_a_job_in_a_loop_reads_a_step_before_the_loop(node):
     assert node.tutti("logs", "outer/1/l[1]/one").stdout.strip() == "orders /data/raw"
 
 
-SOURCE = "job: {id: a, type: noop, v: 1}"
-READER = "job: {id: b, type: noop, w: '${v@a}'}"
-COLLECTOR = (
-    """job: {id: z, type: noop, '!w<array<long>>': "params.getFromForeach('l', 'a', 'v')"}"""
-)
+SOURCE = "job: {id: a, type: noop, params: {v: 1}}"
+READER = "job: {id: b, type: noop, params: {w: '${v@a}'}}"
+COLLECTOR = """job: {id: z, type: noop, params: {'!w<array<long>>': "params.getFromForeach('l', 'a', 'v')"}}"""
 STATUS_READER = (
-    """job: {id: b, type: noop, '!w': "params.getFromStep('a', 'MAESTRO_STEP_STATUS')"}"""
+    """job: {id: b, type: noop, params: {'!w': "params.getFromStep('a', 'MAESTRO_STEP_STATUS')"}}"""
 )
 
 

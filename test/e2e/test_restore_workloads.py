@@ -11,7 +11,7 @@ from sink_harness import LOOPBACK, SIGNING_SECRET, Receiver, push_sink
 CHILD = """workflow:
   id: child
   owner: ana
-  jobs: [job: {id: count, type: shell, script: 'seq 2000; echo $$WORD', secrets: {WORD: {secret: signing}}}]
+  jobs: [job: {id: count, type: shell, script: 'seq 2000; echo $WORD', secrets: {WORD: {secret: signing}}}]
 """
 PARENT = """workflow:
   id: parent
@@ -22,7 +22,7 @@ PARENT = """workflow:
         id: each
         loop_params: {last: [3, 3000]}
         jobs: [job: {id: count, type: shell, script: 'seq $last'}]
-    - subworkflow: {id: sub, subworkflow_id: child}
+    - subworkflow: {id: sub, workflow_id: child}
     - job: {id: flaky, type: shell, script: 'test -e FIXED', retry: {errors: 0}}
 """
 QUEUED = "workflow: {id: queued, owner: ana, jobs: [job: {id: work, type: shell, script: 'true', node_labels: [later]}]}"

@@ -210,7 +210,7 @@ VALUES = USUAL | {
     "role": "view",
     "scope": "workflow:shop.orders",
 }
-YAML = "workflow: {id: shop.orders, jobs: [{job: {id: load, type: noop}}]}"
+YAML = "tutti: 2\nworkflow: {id: shop.orders, jobs: [{job: {id: load, type: noop}}]}"
 BODIES = {
     "create_bulk_action": {"action": "resume", "workflows": ["shop.orders"]},
     "push_workflow": definition("shop.orders"),

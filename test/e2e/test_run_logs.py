@@ -67,7 +67,7 @@ def test_no_line_is_lost_between_the_pieces_of_a_long_log(node):
 
 
 def test_the_cli_merges_the_logs_of_iterations(node):
-    node.run("""tutti: 1
+    node.run("""tutti: 2
 workflow:
   id: loops
   owner: ana

@@ -29,7 +29,7 @@ DATES = ("2026-01-01", "2026-01-02")
 
 
 def flow(name, keys="", job=""):
-    return f"""tutti: 1
+    return f"""tutti: 2
 workflow: {{id: {name}, owner: ana, {keys} params: {{region: eu, size: 1, full: false, rate: 0.5, error: ""}}, jobs: [
   job: {{id: load, type: shell, retry: {{errors: 0}}, {job} script: 'test -z "$error" || {{ echo "$error" "${{KEY:-}}" >&2; exit 77; }}'}}]}}"""
 
@@ -205,7 +205,7 @@ def test_triggers_and_the_errors_of_loops_and_children(server):
     server.push(flow("listener", "start_on: {ready: {region: $region}},"))
     server.run(
         """workflow: {id: parent, owner: ana, jobs: [foreach: {id: each, loop_params: {i: [1]}, jobs: [
-      subworkflow: {id: call, workflow_id: child, error: disk full}]}]}""",
+      subworkflow: {id: call, workflow_id: child, params: {error: disk full}}]}]}""",
         code=1,
     )
     server.tutti("signal", "send", "ready", "-p", "region=apac")
@@ -247,7 +247,7 @@ def test_a_value_is_found_as_it_was_typed_or_the_search_says_why_not(server):
         "serial=9007199254740993",
     ]
     server.run(
-        """workflow: {id: typed, owner: ana, tiny: 0.5, price: 0.5, ratio: 0.5, full: false, code: x, serial: 1, regions: [eu],
+        """workflow: {id: typed, owner: ana, params: {tiny: 0.5, price: 0.5, ratio: 0.5, full: false, code: x, serial: 1, regions: [eu]},
       jobs: [job: {id: a, type: noop}]}""",
         *(word for one in pairs for word in ("-p", one)),
     )
@@ -301,7 +301,7 @@ def test_an_error_is_found_by_any_of_its_words_or_the_search_says_why_not(server
 
 def test_a_run_that_failed_to_start_is_found_by_its_message(server):
     server.push(
-        'workflow: {id: bad, owner: ana, n: 1, "!x": "return 10 / n;", start_on: {go: {n: $n}}, jobs: [job: {id: a, type: noop}]}'
+        'workflow: {id: bad, owner: ana, params: {n: 1, "!x": "return 10 / n;"}, start_on: {go: {n: $n}}, jobs: [job: {id: a, type: noop}]}'
     )
     server.tutti("signal", "send", "go", "-p", "n=0")
     message = eventually(
@@ -313,7 +313,7 @@ def test_a_run_that_failed_to_start_is_found_by_its_message(server):
 def test_limits_are_reported(server):
     params = ", ".join(f"p{i:02}: x" for i in range(40))
     server.run(
-        f"workflow: {{id: wide, owner: ana, {params}, jobs: [job: {{id: a, type: noop}}]}}",
+        f"workflow: {{id: wide, owner: ana, params: {{{params}}}, jobs: [job: {{id: a, type: noop}}]}}",
         "-p",
         "p39=y",
     )

@@ -13,9 +13,9 @@ workflow:
   id: timed{second}
   owner: ana
   schedule: "{at.tm_sec} {at.tm_min} {at.tm_hour} * * ?"
-  "!stamp<long>": RUN_TS
+  params: {{"!stamp<long>": RUN_TS}}
   jobs:
-    - job: {{id: a, type: shell, script: 'echo ${{RUN_TS}} ${{stamp}} $$RUN_TS'}}
+    - job: {{id: a, type: shell, params: {{copy: $RUN_TS}}, script: 'echo $copy $stamp $RUN_TS'}}
 """)
     return f"timed{second}"
 

@@ -11,6 +11,7 @@ import subprocess
 import pytest
 from harness import BIN, PATIENCE, Node, eventually
 from secret_harness import Run, files_with, push_job, serving, set_secret
+from yaml_format import maestro_format
 
 VALUE = 'Zq8vK2mw"pä$x\\/end'
 MARK = VALUE[:8]
@@ -188,6 +189,7 @@ def test_a_wrong_reference_is_refused_at_the_push(node, keys, complaint):
     assert complaint in node.tutti("push", file, code=4).stderr
 
 
+@maestro_format()
 def test_params_never_become_references(node):
     push_job(
         node,
@@ -209,7 +211,8 @@ def test_references_survive_a_conversion(node):
     push_job(node, "converted", env=PASSWORD, script="ls")
     as_json = node.tutti("workflow", "convert", "workflow.yaml").stdout
     as_yaml = node.tutti("workflow", "convert", node.file(as_json, "w.json")).stdout
-    again = json.loads(node.tutti("workflow", "convert", node.file(as_yaml)).stdout)
+    with maestro_format():
+        again = json.loads(node.tutti("workflow", "convert", node.file(as_yaml)).stdout)
     assert again["workflow"]["steps"][0]["step"]["secrets"] == PASSWORD
 
 

@@ -84,7 +84,7 @@ def test_logs_and_outputs_of_earlier_runs_are_in_reach_after_a_restart(node, tmp
     node.run(
         workflow(
             "again",
-            a="""echo 5 rows; echo '{"n": 5, "names": ["x"]}' > $$TUTTI_OUTPUT""",
+            a="""echo 5 rows; echo '{"n": 5, "names": ["x"]}' > $TUTTI_OUTPUT""",
             b=f"cat {tmp_path}/mended",
         ),
         code=None,
@@ -246,12 +246,12 @@ def test_a_process_that_outlives_its_node_keeps_its_slot(start_node, tmp_path):
 
 def test_a_step_that_prints_its_environment_keeps_its_outputs(node):
     dumps = f"env; export -p; set; bash -c 'declare -p'; {sys.executable} -c 'import os; print(os.environ)'"
-    outputs = """echo $$MAESTRO_OUTPUT_START '{"n": 5}' $$MAESTRO_OUTPUT_END"""
-    node.run(workflow("env", bare=dumps, a=f"{dumps}; {outputs}; {dumps}", b="test ${n@a} = 5"))
+    outputs = """echo $MAESTRO_OUTPUT_START '{"n": 5}' $MAESTRO_OUTPUT_END"""
+    node.run(workflow("env", bare=dumps, a=f"{dumps}; {outputs}; {dumps}", b="test $a__n = 5"))
 
 
 def test_a_step_that_is_terminated_for_an_invalid_external_id_cannot_succeed(node):
-    script = "trap 'exit 0' TERM; printf 'a\\tb\\n' > $$TUTTI_EXTERNAL_ID_FILE; sleep 600 & wait"
+    script = "trap 'exit 0' TERM; printf 'a\\tb\\n' > $TUTTI_EXTERNAL_ID_FILE; sleep 600 & wait"
     node.run(workflow("invalid_id", a=script), code=1)
     assert "TUTTI_EXTERNAL_ID_FILE must contain" in json.dumps(
         node.get(attempt("invalid_id"))["timeline"]

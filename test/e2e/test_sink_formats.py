@@ -26,12 +26,12 @@ DAILY = f"""workflow:
         id: load
         type: shell
         script: |
-          echo '{json.dumps({"params": {}, "artifacts": {"tutti_data": {"reads": [ORDERS], "writes": [REPORT]}}})}' > "$$TUTTI_OUTPUT"
+          echo '{json.dumps({"params": {}, "artifacts": {"tutti_data": {"reads": [ORDERS], "writes": [REPORT]}}})}' > "$TUTTI_OUTPUT"
     - foreach:
         id: each
         ranges: {{n: {{from: 1, to: 2}}}}
         jobs:
-          - subworkflow: {{id: call, subworkflow_id: sales.child, subworkflow_version: default}}
+          - subworkflow: {{id: call, workflow_id: sales.child, version: default}}
     - job: {{id: check, type: shell, script: echo ERROR no rows; exit 3, retry: {{errors: 1, backoff: 1s}}}}
 """
 # The parent of each run and attempt of DAILY.

@@ -95,7 +95,7 @@ def test_a_step_token_reads_only_within_the_roles_of_its_owner_and_its_environme
         "pr-1",
         "push",
         node.file(
-            f"tutti: 1\nworkflow: {{id: sales.a, jobs: [job: {{id: a, type: shell, script: {script}}}]}}"
+            f"tutti: 2\nworkflow: {{id: sales.a, jobs: [job: {{id: a, type: shell, script: {script}}}]}}"
         ),
     )
     Run(node, "env--sales--pr-1.sales.a")

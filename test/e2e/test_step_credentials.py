@@ -119,7 +119,7 @@ def test_the_command_line_works_in_a_step_and_in_a_loop(node):
         "id": "a",
         "type": "shell",
         "retry": {"errors": 0},
-        "script": f"TUTTI_TOKEN=$$({TUTTI} step-token) {TUTTI} signal bob.loop -p i=$i",
+        "script": f"TUTTI_TOKEN=$({TUTTI} step token) {TUTTI} signal send bob.loop -p i=$i",
     }
     loop = {"foreach": {"id": "each", "ranges": {"i": {"to": 2}}, "jobs": [{"job": job}]}}
     node.run("workflow: " + json.dumps({"id": "looped", "owner": "bob", "jobs": [loop]}))
@@ -205,7 +205,7 @@ def test_a_step_reaches_an_api_with_tls(start_node, tmp_path):
         "id": "a",
         "type": "shell",
         "retry": {"errors": 0},
-        "script": f"{TUTTI} step-token && ! env | grep 'PRIVATE.KEY-'",
+        "script": f"{TUTTI} step token && ! env | grep 'PRIVATE.KEY-'",
     }
     tutti_at(
         tmp_path,
@@ -236,7 +236,7 @@ def test_secrets_tokens_and_audit_hold_in_a_cluster_that_loses_a_node(node, star
             "bob",
             node_labels=[name],
             env={"PW": {"secret": "shared"}},
-            script=f'{TUTTI} -s {second.url} step-token >/dev/null && echo "${{#PW}} $PW"',
+            script=f'{TUTTI} -s {second.url} step token >/dev/null && echo "${{#PW}} $PW"',
         )
         set_secret(nodes[n - 1], "shared", "Zq8vK2" + "!" * n)
         assert Run(first, name).log() == f"{6 + n} ***\n"

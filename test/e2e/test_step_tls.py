@@ -75,7 +75,7 @@ def admin(node, *words, code=0):
 
 
 def push(node, script):
-    job = {"id": "a", "type": "shell", "retry": {"errors": 0}, "script": script.replace("$", "$$")}
+    job = {"id": "a", "type": "shell", "retry": {"errors": 0}, "script": script}
     admin(
         node,
         "push",

@@ -6,7 +6,7 @@ import signal
 import pytest
 from harness import eventually
 
-WORKER = "type: {name}, retry: {{errors: 0}}, day: '${{RUN_DATE}}'"
+WORKER = "type: worker, sub_type: {name}, retry: {{errors: 0}}, params: {{day: $RUN_DATE}}"
 FAILS_ON_SECOND = 'type: shell, retry: {errors: 0}, script: "test $RUN_DATE != 20240102"'
 
 
@@ -43,7 +43,7 @@ def finish_next_job(node, name):
 
 
 def test_a_backfill_is_listed_and_marks_its_runs(node):
-    push(node, "listed", "region: eu,")
+    push(node, "listed", "params: {region: eu},")
     january(node, "listed", 2, "--wait")
     assert (
         january(node, "listed", 3, "--wait", "--name", "fix", "-p", "region=us")["backfill_id"] == 2

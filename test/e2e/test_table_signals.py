@@ -22,7 +22,7 @@ def reporting_job(**data):
         {"params": {}, "artifacts": {"tutti_data": {"namespace": "db", **data}}},
         separators=(",", ":"),
     )
-    return {"type": "shell", "retry": {"errors": 0}, "script": f"echo '{output}' > $$TUTTI_OUTPUT"}
+    return {"type": "shell", "retry": {"errors": 0}, "script": f"echo '{output}' > $TUTTI_OUTPUT"}
 
 
 def written(name, **fields):
@@ -51,13 +51,13 @@ def test_a_withdrawal_makes_readers_stale_and_a_rerun_follows_the_table(node):
         node,
         "load",
         reporting_job(writes=[written("orders")], checks=[{"status": "failed"}]),
-        day="20260105",
+        params={"day": "20260105"},
     )
     push(
         node,
         "mart",
         reporting_job(writes=[written("mart")]) | {"wait_for": {"table:dwh/orders": DAY}},
-        day="20260105",
+        params={"day": "20260105"},
     )
     for name in ("mart", "load"):
         start(node, name, day="2026-01-05")

@@ -187,12 +187,12 @@ def test_failures_and_approvals_of_a_trial_are_listed_only_by_its_id(node, ana):
         node, ana, "sales.fails", "type: shell, script: 'false', retry: {errors: 0}", code=1
     )
     run_yaml_trial(node, ana, "sales.asks", "approval: {prompt: Go}")
-    for command, trial in (
-        ("failed", "sales.fails.trial-ana"),
-        ("approvals", "sales.asks.trial-ana"),
+    for *command, trial in (
+        ("runs", "--failed", "sales.fails.trial-ana"),
+        ("step", "approvals", "sales.asks.trial-ana"),
     ):
-        eventually(lambda command=command, trial=trial: listed(command, trial) == [trial])
-        assert trial not in listed(command)
+        eventually(lambda command=command, trial=trial: listed(*command, trial) == [trial])
+        assert trial not in listed(*command)
     assert "sales.fails.trial-ana" in listed("runs")
     assert before and failed_runs() == before
 

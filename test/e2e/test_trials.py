@@ -6,6 +6,7 @@ import pytest
 from harness import BIN, eventually
 from login_harness import LoginNode
 from role_harness import User, definition
+from yaml_format import in_default_format, maestro_format
 
 ORDERS = """
 workflow:
@@ -13,7 +14,7 @@ workflow:
   owner: ana
   schedule: "0 0 1 1 *"
   run_strategy: LAST_ONLY
-  table: orders
+  params: {table: orders}
   on_success: {job: {id: hook, type: shell, script: echo hook}}
   dag: sequential
   jobs:
@@ -22,18 +23,19 @@ workflow:
         type: shell
         script: |
           mkdir data && echo "run $workflow_instance_id" > data/rows.csv && echo key > data/.env
-          echo '{"rows": 7, "price": "$$5"}' > "$$TUTTI_OUTPUT"
+          echo '{"rows": 7, "price": "$5"}' > "$TUTTI_OUTPUT"
         output_files: [data]
     - foreach:
         id: each
         ranges: {i: {to: 2}}
-        jobs: [job: {id: square, type: noop, "!n<long>": i * i}]
+        jobs: [job: {id: square, type: noop, params: {"!n<long>": i * i}}]
     - job:
         id: load
         type: shell
         input_files: {in: extract/data}
-        "!squares<array<long>>": params.getFromForeach('each', 'square', 'n')
-        script: echo VERSION $table $RUN_DATE ${rows@extract} '${price@extract}' '$squares' $$(cat in/rows.csv in/.env)
+        params:
+          "!squares<array<long>>": params.getFromForeach('each', 'square', 'n')
+        script: echo VERSION $table $RUN_DATE $extract__rows "$extract__price" "$squares" $(cat in/rows.csv in/.env)
         announce: {orders/loaded: {text: VERSION}}
     - job: {id: publish, type: shell, script: echo published}
 """
@@ -110,7 +112,9 @@ def test_a_trial_that_cannot_run_is_rejected(node, orders, words, message):
 
 
 def test_an_output_that_the_earlier_run_lacks_is_named(node, orders):
-    edited = node.file(orders.read_text().replace("rows@extract", "lines@extract"), "lacking.yaml")
+    edited = node.file(
+        orders.read_text().replace("extract__rows", "extract__lines"), "lacking.yaml"
+    )
     assert (
         "step [extract] has no output [lines] in run 1"
         in node.tutti("run", edited, "--only", "load", "--from", "1", code=None).stderr
@@ -132,7 +136,7 @@ def test_the_subworkflows_of_a_trial_send_no_signals(node):
 
 def test_what_a_step_of_a_trial_sends_and_starts_is_a_trial(node):
     node.push(noop("started"))
-    script = f"{BIN}/tutti signal from/trial -p n=1 && {BIN}/tutti run started"
+    script = f"{BIN}/tutti signal send from/trial -p n=1 && {BIN}/tutti run started"
     node.run(
         f"workflow: {{id: starter, jobs: [job: {{id: a, type: shell, script: '{script}', retry: {{errors: 0}}}}]}}",
         "--trial",
@@ -151,7 +155,7 @@ def test_a_trial_and_its_subworkflow_find_their_bundles(node, tmp_path):
     ):
         (tmp_path / "code/name.txt").write_text(name)
         (tmp_path / "w.yaml").write_text(
-            f"workflow: {{id: {name}, owner: ana, jobs: [{job}{more}]}}"
+            f"tutti: 2\nworkflow: {{id: {name}, owner: ana, jobs: [{job}{more}]}}"
         )
         node.tutti(*command, tmp_path / "w.yaml")
     for name in ("shipped", "shipping"):
@@ -168,7 +172,7 @@ def test_a_trial_belongs_to_the_user_who_is_logged_in(tmp_path):
     try:
         ana, carl = (User(node, name, "edit namespace:sales.") for name in ("ana", "carl"))
         bob = User(node, "bob", "run connection:dwh")
-        job = "job: {id: a, type: shell, script: 'env -u TUTTI_TRIAL tutti signal sales.done -p n=1', retry: {errors: 0}}"
+        job = "job: {id: a, type: shell, script: 'env -u TUTTI_TRIAL tutti signal send sales.done -p n=1', retry: {errors: 0}}"
         loop = f"foreach: {{id: each, ranges: {{i: {{to: 1}}}}, jobs: [{job.replace('id: a', 'id: b')}]}}"
         file = node.file(f"workflow: {{id: sales.daily, owner: carl, jobs: [{job}, {loop}]}}")
         assert (
@@ -192,8 +196,8 @@ def test_a_trial_belongs_to_the_user_who_is_logged_in(tmp_path):
         node.stop()
 
 
-def test_a_strict_file_keeps_its_rules_in_a_trial(node):
-    file = node.file("""tutti: 1
+def test_the_scripts_of_a_trial_get_values_as_variables(node):
+    file = node.file("""
 workflow:
   id: strict
   params: {table: orders}
@@ -238,7 +242,7 @@ def test_a_script_can_push_a_trial_itself(node):
 
 
 def noop(workflow_id, keys=""):
-    return (
+    return in_default_format(
         f"workflow: {{id: {workflow_id}, owner: ana, {keys} jobs: [job: {{id: a, type: noop}}]}}\n"
     )
 
@@ -264,6 +268,7 @@ def test_a_directory_is_pushed_whole_or_not_at_all(node, tmp_path):
     ]
 
 
+@maestro_format()
 def test_strict_validation_fails_on_a_warning(node):
     file = node.file(noop("misspelled", "timout: 5,"))
     assert "warning" in node.tutti("validate", file).stderr

@@ -4,8 +4,10 @@ import hashlib
 
 import pytest
 from harness import Node
+from yaml_format import maestro_format
 
 YAML = """# Lädt die Aufträge.
+tutti: 2
 workflow:
   id: commented
   owner: ana
@@ -67,7 +69,7 @@ workflow:
 extra_info: {team: data}"""
 
 
-@pytest.mark.parametrize("head", ["", "tutti: 1\n"])
+@pytest.mark.parametrize("head", ["", "tutti: 2\n"])
 def test_yaml_with_script_files_and_a_bundle_is_stored_as_written(node, tmp_path, head):
     (tmp_path / "load.sh").write_text('echo "$(ls load.sh)"\n')
     (tmp_path / "flow.yaml").write_text(head + WITH_FILES)
@@ -84,7 +86,8 @@ def test_yaml_with_script_files_and_a_bundle_is_stored_as_written(node, tmp_path
         }.items()
     )
     whole = node.get("/workflows/with-files/versions/active/yaml")["yaml"]
-    node.push(whole)
+    with maestro_format():
+        node.push(whole)
     source = node.get("/workflows/with-files/versions/active/source")
     assert (source["text"], source.get("needs_files")) == (whole, None)
 
