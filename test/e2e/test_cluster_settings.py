@@ -168,7 +168,7 @@ def test_a_running_member_enforces_a_limit_that_another_has_set(start_cluster):
         text = json.dumps({"workflow": {"id": "limits", "owner": "ana", "jobs": [job]}})
         return cluster[0].run(text, "-p", "extra=1", code=None)
 
-    long = {"job": noop["job"] | {"text": "x" * 2000}}
+    long = {"job": noop["job"] | {"params": {"text": "x" * 2000}}}
     for name, value, job in (
         ("definition-max-bytes", "1KB", long),
         ("params-max-chars", 1000, long),

@@ -1,4 +1,4 @@
-"""Backfills and bulk actions beyond one page, after a kill, and during an upgrade."""
+"""Backfills and bulk actions beyond one page, and after a kill."""
 
 import signal
 
@@ -45,7 +45,7 @@ def test_the_wait_for_a_large_range_ignores_a_failure_outside_it(node):
     push(
         node,
         "late",
-        {"!x<long>": '1 / (RUN_DATE == "20251230" ? 0 : 1)'},
+        {"params": {"!x<long>": '1 / (RUN_DATE == "20251230" ? 0 : 1)'}},
         schedule=["0 0 0 * * ? 2025", "0 0 * * * ? 2098,2099"],
     )
     node.tutti("backfill", "late", "--from", "2025-12-30", "--to", "2025-12-31", "--wait", code=1)
@@ -58,7 +58,12 @@ def test_the_wait_for_a_large_range_ignores_a_failure_outside_it(node):
 
 
 def test_a_filter_takes_the_conditions_of_a_search_and_no_others(node):
-    push(node, "searched", {"!x<long>": "1 / (RUN_TS - RUN_TS)"}, region="none")
+    push(
+        node,
+        "searched",
+        {"params": {"!x<long>": "1 / (RUN_TS - RUN_TS)"}},
+        params={"region": "none"},
+    )
     for region in ("eu", "us", "eu"):
         start(node, "searched", region=region)
     wait_for_runs(node, "searched", 3)

@@ -419,8 +419,8 @@ TEST_CASE("who speaks only what the cluster has left behind is cut, and refused 
     std::this_thread::sleep_for(5ms);
   }
   CHECK(why
-        == "the other end refused: the other end speaks the protocol 1, this one 2; upgrade one "
-           "release at a time");
+        == "the other end refused: the other end speaks the protocol 1, this one 2; a rolling "
+           "upgrade covers one release, so stop all members for a stopped upgrade");
 }
 
 TEST_CASE("a link ends with the certificate of its peer, and comes back with a new one") {
