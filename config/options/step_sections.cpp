@@ -65,7 +65,7 @@ lines process_lines() {
     {scope::machine,
      text("in-place", &self::in_place, 4096,
           "Directory in which steps run, with the server's variables and those of its .env. Set "
-          "by 'tutti dev --in-place'. Only for a single server without authentication.")},
+          "by 'tutti dev'. Only for a single server without authentication.")},
     {scope::machine,
      boolean("local-server", &self::local_server,
              "The server has one user. Unless that user logs in, the web UI asks for no name, and "

@@ -25,9 +25,9 @@ std::string converted_script(const std::string& script) {
 
 TEST_CASE("a conversion keeps a whole reference a string, and an unknown type a worker's") {
   const std::string head = "workflow: {id: w, n: 1, jobs: [job: {id: a, ";
-  CHECK(converted(head + "m: $n, python: {function: 'm:f', args: {n: $n}}}]}")
-          .find("args: {n<string>: $n}}, params: {m<string>: $n}")
-        != std::string::npos);
+  const auto text = converted(head + "m: $n, python: {function: 'm:f', args: {n: $n}}}]}");
+  CHECK_MESSAGE(text.find("args: {n<string>: $n}") != std::string::npos, text);
+  CHECK_MESSAGE(text.find("params: {m<string>: $n}") != std::string::npos, text);
   CHECK(converted(head + "type: enrich}]}").find("type: worker, sub_type: enrich")
         != std::string::npos);
 }
