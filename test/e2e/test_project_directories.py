@@ -76,7 +76,7 @@ def test_a_restart_runs_the_saved_code(code, dev):
 
 
 def test_shell_steps_share_the_directory_but_declared_files_stay_apart(code, dev):
-    (code / "a.yaml").write_text(shell_workflow("a", 'echo "$$COLOR $$HOME" > seen'))
+    (code / "a.yaml").write_text(shell_workflow("a", 'echo "$COLOR $HOME" > seen'))
     (code / "loop.yaml").write_text(LOOP)
     dev.tutti("run", "a")
     assert (code / "seen").read_text() == f"red {os.environ['HOME']}\n"

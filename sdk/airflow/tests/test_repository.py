@@ -51,7 +51,7 @@ def test_a_dag_folder_follows_the_rule_of_all_packers(case, tmp_path):
 
 
 def test_outside_git_a_shared_server_gets_only_the_named_files_of_airflows_directories(tmp_path):
-    source = f"{HEADER}with DAG('loose'): EmptyOperator(task_id='a')"
+    source = f"{HEADER}with DAG('loose'): BashOperator(task_id='a', bash_command='true')"
     write(
         root := tmp_path / "root", {"dags/a.py": source, "dags/a.sql": "", "include/key.json": ""}
     )

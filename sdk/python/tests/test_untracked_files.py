@@ -278,22 +278,24 @@ def test_only_a_private_server_gets_undecided_files(
         assert client.start(workflow).result(PATIENCE) == "made up"
 
 
-@pytest.mark.parametrize("dynamic", [False, True])
-def test_a_step_pushes_from_its_own_bundle_to_a_shared_server(
-    tmp_path: pathlib.Path, project: Callable[..., Any], dynamic: bool
+def test_a_step_pushes_only_the_files_of_its_own_bundle_to_a_shared_server(
+    tmp_path: pathlib.Path, project: Callable[..., Any]
 ) -> None:
     source = (
         "@tutti.step\ndef load():\n    return Path('a.csv').read_text()\n"
         "@tutti.workflow\ndef child():\n    return load()\n"
-        "@tutti.step\ndef deploy():\n    tutti.Client().push(child)\n"
-        "def main():\n    deploy()\n    return child()"
+        "@tutti.step\ndef deploy(name):\n    name and Path(name).write_text('made up')\n"
+        "    tutti.Client().push(child)\n"
+        "def main(name: str = ''):\n    deploy(name)\n    return child()"
     )
-    workflow = project(source, {"a.csv": "1"}, dynamic=dynamic)
+    workflow = project(source, {"a.csv": "1"})
     checkout(pathlib.Path.cwd(), {"a.csv": "1"})
     server = start_shared_node(tmp_path)
     try:
         with tutti.Client(server.url) as client:
             assert client.start(workflow).result(PATIENCE) == "1"
+            with pytest.raises(RunFailed, match=r"does not track: token\.txt\."):
+                client.start(workflow, "token.txt").result(PATIENCE)
     finally:
         server.stop()
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import ast
 import dataclasses
+import filecmp
 import functools
 import os
 import pathlib
@@ -19,6 +20,7 @@ from tutti._project.imports import imported_names
 from tutti._project.layout import SETTINGS_FILES, ProjectFiles, list_files
 from tutti._project.tracking import Tracking
 from tutti._values import project_directory
+from tutti._values.project_copy import ProjectCopy
 
 
 def _possible_imports(path: str, directories: Sequence[str]) -> Iterator[str]:
@@ -68,21 +70,23 @@ class Modules:
         return found
 
 
-def _is_uploaded(directory: str) -> bool:
-    """Whether a step pushes from its own bundle, whose files the server already has."""
+def _is_uploaded(path: str) -> bool:
+    """Whether a step that pushes has this file unchanged from its own bundle."""
     bundle = os.environ.get("TUTTI_BUNDLE", "")
-    return (
-        bool(bundle)
-        and os.path.isdir(os.path.join(bundle, ".tutti", "lib"))
-        and project_directory.is_below(os.path.realpath(directory), os.path.realpath(bundle))
-    )
+    # In place, the variable can name the user's own directory.
+    if not bundle or not os.path.isdir(os.path.join(bundle, ".tutti")):
+        return False
+    if not (copy := ProjectCopy.current) or not project_directory.is_below(path, copy.root):
+        return project_directory.is_below(path, bundle)
+    original = os.path.join(bundle, os.path.relpath(path, copy.root))
+    return os.path.isfile(original) and filecmp.cmp(path, original, shallow=False)
 
 
 def select_tracked(
     root: str, listed: ProjectFiles, tracking: Tracking | None, named: Modules
 ) -> ProjectFiles:
     """Applies the rule to the listing of `root`. A local server has no `tracking`, and gets all files."""
-    if not tracking or _is_uploaded(root):
+    if not tracking:
         return listed
     chosen = set(listed.chosen)
     others = {
@@ -92,6 +96,7 @@ def select_tracked(
         and os.path.basename(path) not in SETTINGS_FILES
         and not tracking.tracks(root, path)
         and path not in named
+        and not _is_uploaded(path)
     }
     if not tracking.covers(root):
         return dataclasses.replace(listed, undecided=sorted(others))
