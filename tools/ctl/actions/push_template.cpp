@@ -4,6 +4,7 @@
 #include "runtime/dsl/template_reader.hpp"
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/api/blobs.hpp"
+#include "tools/ctl/untracked_files.hpp"
 
 namespace tutti::ctl {
 
@@ -11,6 +12,7 @@ result<json_value> send_template(const invocation& call, const definition_file& 
   const std::string route = "/api/v3/job-templates";
   if (file.incomplete)
     return *file.incomplete;
+  TUTTI_TRY(check_undecided_files(call.link(), {&file, 1}));
   for (const auto& bundle : file.bundles) {
     const auto request = TUTTI_TRY(dsl::read_template(file.text, http::assume_template));
     call.err() << "tutti: " << one_line(bundle.summary) << "\n";

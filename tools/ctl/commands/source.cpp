@@ -106,7 +106,7 @@ exit_code test_source(const invocation& call) {
     const auto outcome = link.send("POST", source_route(name) + "/actions/test", "", "", timeout);
     return outcome ? print_source_test(call, *outcome) : report(call, outcome.error());
   }
-  const auto file = read_definition(name);
+  const auto file = read_definition(call, name);
   if (!file)
     return report_load_error(call, file.error());
   const auto outcome = link.send("POST", std::string{sources_route} + "/actions/test", file->text,

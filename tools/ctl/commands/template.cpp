@@ -29,7 +29,7 @@ std::string template_argument(const invocation& call, std::size_t index, const c
 }
 
 exit_code push_template(const invocation& call) {
-  const auto file = read_definition(call.given.words[0]);
+  const auto file = read_definition(call, call.given.words[0]);
   return file ? push_template_file(call, *file) : report_load_error(call, file.error());
 }
 

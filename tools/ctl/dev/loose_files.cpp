@@ -34,7 +34,7 @@ public:
     bundle_cache bundles;
     for (auto& file : found.documents) {
       definitions.push_back(file.name = dev_file_name(file.name));
-      complete_definition(file, bundles);
+      complete_definition(call_, file, bundles);
     }
     if (definitions.empty())
       call_.err() << "no workflows yet; save a Python or YAML file in this directory that "

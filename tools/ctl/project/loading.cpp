@@ -89,7 +89,7 @@ result<local_project> load_project(const invocation& call, const std::filesystem
   bundle_cache bundles;
   for (auto& file : project.files) {
     definitions.push_back(std::filesystem::path{file.name}.lexically_relative(directory));
-    complete_definition(file, bundles);
+    complete_definition(call, file, bundles);
     if (!http::is_utf8(file.text) || !http::is_utf8(definitions.back()))
       project.errors[file.name]
         = diagnostics_of({"the file or its name is not UTF-8; save it as UTF-8"});
