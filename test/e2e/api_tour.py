@@ -18,6 +18,7 @@ from harness import PATIENCE, ROOT, Node, eventually, free_address
 from login_harness import LoginNode, bearer
 from secret_harness import token_of_a_step
 from sink_harness import LOOPBACK, Receiver
+from yaml_format import maestro_format
 
 DESCRIPTIONS = ROOT / "actors/api/openapi"
 REQUEST_ID = "3f1c1c0e-8f0b-4c56-9d58-0a4c6f3b7a11"
@@ -42,7 +43,8 @@ USUAL = {
     "iterationId": "1",
 }
 
-ORDERS = """workflow:
+ORDERS = """tutti: 2
+workflow:
   id: orders
   owner: ana
   jobs:
@@ -51,8 +53,8 @@ ORDERS = """workflow:
         type: shell
         script: |
           echo loaded 5 rows
-          echo '# Loaded' > "$$TUTTI_ATTACHMENTS/report.md"
-          echo '{"rows": 5}' > "$$TUTTI_OUTPUT"
+          echo '# Loaded' > "$TUTTI_ATTACHMENTS/report.md"
+          echo '{"rows": 5}' > "$TUTTI_OUTPUT"
         announce: {orders_ready: {day: 20260101}}
 """
 SEARCH = """workflow:
@@ -190,9 +192,10 @@ def visit_definitions(call):
     call("push_workflow", REPORT)
     for text in (ORDERS, SEARCH, WAITING):
         call("push_workflow_yaml", text)
-    call(
-        "validate_workflow_yaml", ORDERS.replace("5", "6") + "        timout: 1h\n", details="true"
-    )
+    misspelled = ORDERS.replace("5", "6") + "        timout: 1h\n"
+    call("validate_workflow_yaml", misspelled, details="true")
+    with maestro_format():  # There it is valid, and has a hint.
+        call("validate_workflow_yaml", misspelled.removeprefix("tutti: 2\n"), details="true")
     call("validate_workflow_yaml", "workflow: [", details="true")
     call("push_workflow_yaml", ORDERS.replace("5", "6"), dry_run="true")
     call("push_workflow", REPORT, dry_run="true")
@@ -223,7 +226,7 @@ def visit_definitions(call):
 def visit_workers(call):
     call(
         "push_workflow_yaml",
-        "workflow: {id: customers, owner: ana, jobs: [job: {id: load, type: enrich}]}",
+        "workflow: {id: customers, owner: ana, jobs: [job: {id: load, type: worker, sub_type: enrich}]}",
     )
     run = call.start("customers", until="STARTING")
     job = call("poll_jobs", {"worker": "host-4711", "capacity": 20, "wait_ms": 60000})["jobs"][0]

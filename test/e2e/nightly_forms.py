@@ -62,7 +62,7 @@ def test_an_upload_is_previewed_copied_and_mailed(company):
 
     node.tutti(
         "run",
-        node.file(f"""tutti: 1
+        node.file(f"""tutti: 2
 workflow:
   id: sales.load
   jobs:

@@ -27,7 +27,7 @@ def test_the_masked_excerpt_is_shown_beside_the_old_message(
 ) -> None:
     node = start_node("--shards", 1, "--http-step-hosts", "127.0.0.1")
     set_secret(node, "password", "correct-horse")
-    expired = failing_job("the password $$PW has expired")
+    expired = failing_job("the password $PW has expired")
     jobs = {
         "plain": expired,
         "loop": {"foreach": {"id": "each", "loop_params": {"i": [1]}, "jobs": [expired]}},
@@ -69,9 +69,9 @@ def test_the_masked_excerpt_is_shown_beside_the_old_message(
     for name in ("plain", "loop"):
         for command in (
             ["why", f"{name}/1"],
-            ["errors", f"{name}/1"],
+            ["run", "errors", f"{name}/1"],
             ["runs", name],
-            ["attention", "--match", name],
+            ["status", "--match", name],
         ):
             assert EXCERPT in " ".join(node.tutti(*command).stdout.split()), command
     assert not files_with(node, "correct-horse")

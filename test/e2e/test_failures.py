@@ -4,6 +4,7 @@ import json
 
 import pytest
 from harness import eventually
+from yaml_format import maestro_format
 
 
 def workflow(name, keys):
@@ -26,7 +27,8 @@ def printed(node, name, step):
     return node.tutti("logs", name, 1, step).stdout.strip()
 
 
-def test_on_failure_can_quote_the_cause_in_json_and_in_a_shell(node):
+@maestro_format()
+def test_in_maestros_format_on_failure_can_quote_the_cause_in_json_and_in_a_shell(node):
     node.run(
         workflow(
             "hooked",
@@ -80,7 +82,7 @@ def test_a_restart_names_the_newer_version_and_takes_it_when_asked(node):
     text = workflow(
         "typo",
         """
-  python: "3.9"
+  params: {python: "3.9"}
   jobs:
     - job: {id: train, type: shell, script: echo $step_instance_uuid}
     - job: {id: report, type: shell, script: ehco $python, retry: {errors: 0}}
@@ -107,9 +109,13 @@ def test_a_restart_names_the_newer_version_and_takes_it_when_asked(node):
         ("interpreter", "script: x, interpreter: /no/python", "No such file"),
         ("relative", "script: x, working_dir: here", "must be absolute"),
         ("missing", "script: x, working_dir: /no/folder", "working directory"),
-        ("nan", """script: 'echo ''{"loss": NaN}'' > $$TUTTI_OUTPUT'""", "NaN"),
-        ("objects", """script: 'echo ''{"rows": [{"a": 1}]}'' > $$TUTTI_OUTPUT'""", "JSON string"),
-        ("branch", "script: 'echo ${path@delta}'", "params.getFromStep('delta', 'path')"),
+        ("nan", """script: 'echo ''{"loss": NaN}'' > $TUTTI_OUTPUT'""", "NaN"),
+        ("objects", """script: 'echo ''{"rows": [{"a": 1}]}'' > $TUTTI_OUTPUT'""", "JSON string"),
+        (
+            "branch",
+            "script: x, params: {path: '${path@delta}'}",
+            "params.getFromStep('delta', 'path')",
+        ),
     ],
 )
 def test_a_mistake_that_cannot_heal_fails_in_the_first_attempt(node, name, keys, cause):
@@ -122,7 +128,7 @@ def test_a_mistake_that_cannot_heal_fails_in_the_first_attempt(node, name, keys,
 def test_env_takes_numbers_and_booleans(node):
     node.run(
         one_job(
-            "ports", "script: echo $$PORT $$DEBUG $$HOST, env: {PORT: 8080, DEBUG: true, HOST: db}"
+            "ports", "script: echo $PORT $DEBUG $HOST, env: {PORT: 8080, DEBUG: true, HOST: db}"
         )
     )
     assert printed(node, "ports", "a") == "8080 true db"
@@ -135,7 +141,7 @@ def test_a_blank_in_a_url_is_named_and_can_be_encoded(start_node):
             "url",
             f"""
   jobs:
-    - job: {{id: a, type: shell, "!q": "Util.urlEncode('é b&c')", script: echo $q}}
+    - job: {{id: a, type: shell, params: {{"!q": "Util.urlEncode('é b&c')"}}, script: echo $q}}
     - job: {{id: b, type: http, http: {{url: "{node.url}/?q=a b"}}}}
 """,
         ),
@@ -188,9 +194,10 @@ def test_on_failure_hears_of_params_that_cannot_be_evaluated(node, name):
     text = workflow(
         name,
         """
-  parts: 1
-  "!share<long>": 1 / parts
-  channel: ops
+  params:
+    parts: 1
+    "!share<long>": 1 / parts
+    channel: ops
   on_failure:
     job: {type: shell, script: 'echo "$channel ${run_message}"'}
   jobs:
@@ -232,8 +239,12 @@ def test_a_step_that_a_version_adds_is_a_gap_in_kept_iterations(node):
         id: f
         loop_params: {d: [1, 2, 3]}
         jobs:
-          - job: {id: old, type: noop, "!x<long>": 6 / (d - 3)}
-    - job: {id: z, type: shell, "!v<array<long>>": "params.getFromForeach('f', 'old', 'x')", script: echo $v}
+          - job: {id: old, type: noop, params: {"!x<long>": 6 / (d - 3)}}
+    - job:
+        id: z
+        type: shell
+        params: {"!v<array<long>>": "params.getFromForeach('f', 'old', 'x')"}
+        script: echo "$v"
 """,
     )
     node.run(text, code=1)

@@ -10,7 +10,7 @@ def document(workflow_id, *jobs, **keys):
     jobs = [
         {"job": {"id": "nothing", "type": "shell", "script": "true"} | job} for job in jobs or [{}]
     ]
-    return f"tutti: 1\nworkflow: {json.dumps({'id': workflow_id, 'owner': 'ana', **keys, 'jobs': jobs})}\n"
+    return f"tutti: 2\nworkflow: {json.dumps({'id': workflow_id, 'owner': 'ana', **keys, 'jobs': jobs})}\n"
 
 
 @pytest.mark.parametrize("row", TABLE["schedules"], ids=lambda row: row["name"])

@@ -178,5 +178,5 @@ def test_a_sum_with_a_date_key_gets_a_warning(node, expression, params, warns):
     }
     assert (
         "params.addDays(day, '1')"
-        in node.push("tutti: 1\nworkflow: " + json.dumps(workflow)).stderr
+        in node.push("tutti: 2\nworkflow: " + json.dumps(workflow)).stderr
     ) == warns

@@ -65,7 +65,7 @@ def test_inserted_values_stay_text_and_the_authors_markup_stays_markup(node):
                 "markup",
                 f"echo '{MARKUP}' >&2; exit 1",
                 on_failure=hooks,
-                link="https://x.test/?a&b",
+                params={"link": "https://x.test/?a&b"},
             ),
             code=1,
         )
@@ -112,7 +112,7 @@ def test_url_and_headers_can_be_secrets(node):
             "does not list the host chat.test",
         ),
         (
-            {"on_success": {"webhook": "$url"}, "url": "https://hook.test/"},
+            {"on_success": {"webhook": "$url"}, "params": {"url": "https://hook.test/"}},
             "does not list the host hook.test",
         ),
         (
@@ -121,7 +121,10 @@ def test_url_and_headers_can_be_secrets(node):
         ),
         ({"on_failure": {"chat": {"secret": "absent"}}}, "there is no secret absent"),
         (
-            {"on_failure": {"mail": "$to", "smtp": "smtp://mail.test"}, "to": "Data Team"},
+            {
+                "on_failure": {"mail": "$to", "smtp": "smtp://mail.test"},
+                "params": {"to": "Data Team"},
+            },
             "not an address",
         ),
     ],
@@ -140,7 +143,7 @@ def test_a_failed_hook_is_listed_until_it_succeeds(node):
         assert len(seen) == 3
         [entry] = eventually(lambda: failed_hooks(node, "listed"))
         assert (entry["step_id"], entry["workflow_instance_id"]) == ("on_failure", 1)
-        for command in (["attention"], ["failed", "listed"], ["why", "listed/1"]):
+        for command in (["status"], ["runs", "--failed", "listed"], ["why", "listed/1"]):
             assert "status code 429" in " ".join(node.tutti(*command, "-o", "text").stdout.split())
         node.tutti("run", "listed", code=1)
     eventually(lambda: failed_hooks(node, "listed") == [])

@@ -72,7 +72,7 @@ def test_the_subject_names_the_project_the_environment_and_the_workflow(
 ):
     node.ok("PUT", "/environments/sales@dev", {})
     workflow = {"id": name, "jobs": [{"job": {"id": "only", "type": "shell"} | JOB}]}
-    node.tutti("run", node.file("tutti: 1\nworkflow: " + json.dumps(workflow)), *flags)
+    node.tutti("run", node.file("tutti: 2\nworkflow: " + json.dumps(workflow)), *flags)
     claims = verified(node, node.tutti("logs", stored, 1, "only", "-o", "text").stdout.strip())
     assert (claims["sub"], claims.get("project"), claims["trial"]) == (
         f"{subject}:workflow:{name}",

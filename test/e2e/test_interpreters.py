@@ -36,7 +36,7 @@ def test_the_options_of_the_default_shell_apply_to_scripts_commands_and_hooks(no
     command = {
         "job": {"id": "command", "type": "shell", "retry": {"errors": 0}, "command": FAILING_PIPE}
     }
-    hook = {"job": {"type": "shell", "script": f"echo $$SHELLOPTS > {tmp_path}/hook"}}
+    hook = {"job": {"type": "shell", "script": f"echo $SHELLOPTS > {tmp_path}/hook"}}
     node.run(
         definition(
             "strict",
@@ -71,7 +71,7 @@ def test_an_interpreter_is_split_as_by_a_shell(node, words):
 def test_a_path_with_spaces_needs_quotes_only_before_options(node, spaced_bash):
     assert Step(node, "echo $BASH", interpreter=str(spaced_bash)).output() == f"{spaced_bash}\n"
     assert "errexit" in Step(node, "echo $SHELLOPTS", interpreter=f'"{spaced_bash}" -e').output()
-    command = {"job": {"id": "a", "type": "shell", "command": "echo $$BASH"}}
+    command = {"job": {"id": "a", "type": "shell", "command": "echo $BASH"}}
     node.run(definition("spaced", [command], defaults={"shell": f'"{spaced_bash}" -e'}))
     assert node.tutti("logs", "spaced/1/a").stdout == f"{spaced_bash}\n"
 

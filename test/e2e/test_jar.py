@@ -42,7 +42,7 @@ def program(directory, text):
 
 
 def workflow(name, job):
-    return f"workflow:\n  id: {name}\n  owner: ana\n  day: '0105'\n  jobs:\n    - job: {{id: work, {job}}}\n"
+    return f"workflow:\n  id: {name}\n  owner: ana\n  params: {{day: '0105'}}\n  jobs:\n    - job: {{id: work, {job}}}\n"
 
 
 def attempt(node, name):

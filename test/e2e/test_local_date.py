@@ -114,7 +114,7 @@ def test_each_kind_of_push_says_that_run_date_is_another_day(node):
     text = workflow("tokyo.load", "0 6 * * *", "Asia/Tokyo", "RUN_DATE_ISO")
     note = "runs at 06:00 in Asia/Tokyo, where RUN_DATE is one day behind"
     (node.folder / "tokyo").mkdir()
-    node.file("project: {name: tokyo, edition: 2}", "tokyo/tutti.yaml")
+    node.file("project: {name: tokyo}", "tokyo/tutti.yaml")
     node.file(text, "tokyo/load.yaml")
     node.tutti("project", "create", "tokyo")
     node.tutti("validate", "--strict", "--remote", "tokyo")

@@ -7,14 +7,14 @@ import pytest
 from harness import BIN, PATIENCE, eventually
 
 # Each line is written once the previous one is in the log, so that their times differ.
-SCRIPT = "for i in 1 2 3; do until [ -e $dir/$$i ]; do sleep 0.05; done; sleep 0.05; echo line $$i >&$$((2 - i % 2)); done"
+SCRIPT = "for i in 1 2 3; do until [ -e $dir/$i ]; do sleep 0.05; done; sleep 0.05; echo line $i >&$((2 - i % 2)); done"
 
 
 @pytest.fixture(scope="module")
 def logged(node, tmp_path_factory):
     folder = tmp_path_factory.mktemp("turns")
     node.run(
-        f"workflow: {{id: streams, owner: ana, dir: {folder}, jobs: [job: {{id: a, type: shell, script: '{SCRIPT}'}}]}}",
+        f"workflow: {{id: streams, owner: ana, params: {{dir: {folder}}}, jobs: [job: {{id: a, type: shell, script: '{SCRIPT}'}}]}}",
         "-d",
     )
     for number in "123":

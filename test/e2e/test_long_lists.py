@@ -40,7 +40,7 @@ def loop(body=NOOP, name="each", lists=None, **keys):
 
 
 def workflow(name, *jobs):
-    return "tutti: 1\nworkflow: " + json.dumps(
+    return "tutti: 2\nworkflow: " + json.dumps(
         {"id": name, "owner": "ana", "dag": "sequential", "jobs": jobs}
     )
 

@@ -15,6 +15,7 @@ from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult
 from harness import eventually
 from secret_harness import files_with, set_secret
+from yaml_format import maestro_format
 
 PASSWORD = "Zq8v:K2@mw"
 
@@ -127,7 +128,7 @@ def login_options(context):
     }
 
 
-def definition(name, hook, **params):
+def definition(name, hook, **keys):
     job = {
         "id": "load",
         "type": "shell",
@@ -135,14 +136,14 @@ def definition(name, hook, **params):
         "script": 'echo "can\'t load März" >&2; exit 1',
     }
     return "workflow: " + json.dumps(
-        {"id": name, "owner": "ana", "on_failure": hook, **params, "jobs": [{"job": job}]},
+        {"id": name, "owner": "ana", "on_failure": hook, **keys, "jobs": [{"job": job}]},
         ensure_ascii=False,
     )
 
 
-def alert(node, name, hook, **params):
+def alert(node, name, hook, **keys):
     """Runs a workflow that fails. Returns why its hook failed, or None."""
-    node.run(definition(name, hook, **params), code=1)
+    node.run(definition(name, hook, **keys), code=1)
     run = node.get(f"/runs?workflow={name}")["elements"][0]
     return run["failed_hooks"][0]["message"] if "failed_hooks" in run else None
 
@@ -193,14 +194,17 @@ def test_a_mail_hook_is_stored_as_release_0_2_0_stored_it(node):
 
 def test_an_inserted_value_adds_no_header_or_recipient(node, relay):
     assert "recipients" in alert(
-        node, "added", {"mail": "$to", "smtp": relay.url}, to="a@x.test\r\nBcc: b@x.test"
+        node,
+        "added",
+        {"mail": "$to", "smtp": relay.url},
+        params={"to": "a@x.test\r\nBcc: b@x.test"},
     )
     assert (
         alert(
             node,
             "words",
             {"mail": "a@x.test", "subject": "$s", "smtp": relay.url},
-            s="=?UTF-8?B?eA==?=\nCc: c",
+            params={"s": "=?UTF-8?B?eA==?=\nCc: c"},
         )
         is None
     )
@@ -214,12 +218,18 @@ def test_an_inserted_value_adds_no_header_or_recipient(node, relay):
         ({"mail": "a@x.test", "from": "Tutti <t@x.test"}, "not closed"),
         ({"mail": "a@x.test", "smtp": "https://x.test"}, "expected smtp://"),
         ({"mail": "a@x.test", "smtp_user": "ana"}, "both"),
-        ({"mail": "a@x.test", "smtp_user": "ana", "smtp_password": "clear"}, "expected a secret"),
+        ({"mail": "a@x.test", "smtp_user": "ana", "smtp_password": "clear"}, "keys of secret"),
         ({"mail": "a@x.test", "secrets": {"A": {"secret": "a"}}}, "smtp_password"),
     ],
 )
 def test_a_mail_that_cannot_be_sent_is_rejected_at_the_push(node, hook, complaint):
     assert complaint in node.tutti("push", node.file(definition("wrong", hook)), code=4).stderr
+
+
+@maestro_format()
+def test_maestros_format_rejects_a_clear_password_too(node):
+    text = definition("wrong", {"mail": "a@x.test", "smtp_user": "ana", "smtp_password": "clear"})
+    assert "expected a secret" in node.tutti("push", node.file(text), code=4).stderr
 
 
 def test_a_deferred_mail_is_retried_and_a_rejected_recipient_is_reported(node, relay):
@@ -329,7 +339,7 @@ def report(name, script, attach, **options):
         "jobs": [{"job": job}],
         "on_exit": {"mail": "a@x.test", "attach": attach, **options},
     }
-    return f"tutti: 1\nworkflow: {json.dumps(workflow, ensure_ascii=False)}"
+    return f"tutti: 2\nworkflow: {json.dumps(workflow, ensure_ascii=False)}"
 
 
 def attachments(mail):
@@ -408,6 +418,7 @@ def test_an_attachment_must_be_a_file_of_a_step(node, source):
     )
 
 
+@maestro_format()
 def test_maestros_format_reads_attach_only_below_mail(node, relay):
     assert (
         "NO hook"

@@ -110,7 +110,9 @@ def test_an_agent_diagnoses_a_failure_with_the_permissions_of_its_user(bob):
         ("validate_definition", {}, True, "either path or definition"),
         (
             "validate_definition",
-            {"definition": "workflow:\n  id: sales.new\n  jobs:\n    - job: {id: a, type: shel}"},
+            {
+                "definition": "tutti: 2\nworkflow:\n  id: sales.new\n  jobs: [job: {id: a, type: shel}]"
+            },
             False,
             '"line":4',
         ),
@@ -248,9 +250,7 @@ def test_an_agent_gets_the_failed_items_of_all_pages_first(bob):
 def test_an_agent_validates_the_files_of_its_project_and_no_others(bob, tmp_path):
     project = tmp_path / "project"
     project.mkdir()
-    with_script = (
-        "workflow:\n  id: sales.new\n  jobs:\n    - job: {id: a, type: shell, script: {file: %s}}\n"
-    )
+    with_script = "tutti: 2\nworkflow:\n  id: sales.new\n  jobs: [job: {id: a, type: shell, script: {file: %s}}]\n"
     good = (
         "import sys, tutti\nsys.stdin.read()\nprint('noise')\n@tutti.step\ndef one() -> int:\n    return 1\n"
         "@tutti.workflow(id='sales.flow')\ndef flow():\n    one()\n"
@@ -295,7 +295,7 @@ def test_an_agent_tries_its_fix_and_restarts_with_the_pushed_version(bob, tmp_pa
     instance = bob.start("sales.fix")
     assert eventually(lambda: bob.wait(instance) == "FAILED")
     (tmp_path / "fix.yaml").write_text(
-        "workflow:\n  id: sales.fix\n  n: 1\n  jobs:\n    - job: {id: load, type: shell, script: {file: load.sh}}\n"
+        "tutti: 2\nworkflow:\n  id: sales.fix\n  params: {n: 1}\n  jobs:\n    - job: {id: load, type: shell, script: {file: load.sh}}\n"
     )
     (tmp_path / "load.sh").write_text('echo "{\\"rows\\": $n}" > "$TUTTI_OUTPUT"')
     tools, [(failed, text), rejected] = session(

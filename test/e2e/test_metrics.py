@@ -131,7 +131,7 @@ def test_queues_and_live_steps_are_counted_also_after_a_crash(start_node):
         "first": "{id: a, type: shell, script: sleep 300}",
         "second": "{id: a, type: shell, script: sleep 300}",
         "tagged": "{id: a, type: noop, tags: [closed]}",
-        "remote": "{id: a, type: enrich}",
+        "remote": "{id: a, type: worker, sub_type: enrich}",
     }
     for workflow, job in jobs.items():
         start(node, workflow, job, times=2)

@@ -83,7 +83,9 @@ def test_pytest_without_a_test_that_runs_is_a_skip(tmp_path, selection, reason, 
 def test_a_doctest_filter_without_a_match_is_a_skip():
     if not (BIN / "unit_test").exists():
         not_applicable("this build has only the programs")
-    assert run_part(f"run_doctest {BIN}/unit_test '-sf=*/dsl/edition_test.cpp'")[0] == "passed"
+    assert (
+        run_part(f"run_doctest {BIN}/unit_test '-sf=*/dsl/push_defaults_test.cpp'")[0] == "passed"
+    )
     verdict, output = run_part(f"run_doctest {BIN}/unit_test -tc=misspelled")
     assert verdict == "was skipped"
     assert "no test is selected" in output

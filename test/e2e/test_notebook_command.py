@@ -20,7 +20,7 @@ def run(node, name, init_command, code=0, **params):
         },
     }
     node.run(
-        "tutti: 1\nworkflow: " + json.dumps({"id": name, "owner": "ana", "jobs": [{"job": job}]}),
+        "tutti: 2\nworkflow: " + json.dumps({"id": name, "owner": "ana", "jobs": [{"job": job}]}),
         code=code,
     )
     return json.loads(node.tutti("logs", name, "latest", "a", "-o", "text").stdout or "{}")
