@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from yaml_format import maestro_format
 
 NOOP = {"job": {"id": "a", "type": "noop"}}
 
@@ -48,15 +49,23 @@ def jitter(cron, delay, reads="", **keys):
         (jitter("59 23 * * *", "30min"), "can change TARGET_RUN_DATE"),
         (jitter("0 6,23 1 * *", "2h"), "can change TARGET_RUN_DATE"),
         (jitter("30 23 * * *", "30min"), None),
-        (
-            jitter("50 18 * * *", "30min", "$RUN_DATE", timezone="America/Bogota"),
-            "can change RUN_DATE",
-        ),
-        (jitter("50 18 * * *", "30min", "$TARGET_RUN_DATE", timezone="America/Bogota"), None),
-        (jitter("50 6 * * *", "30min", "$TARGET_RUN_HOUR"), "can change TARGET_RUN_HOUR"),
+        (jitter("50 18 * * *", "30min", timezone="America/Bogota"), "can change RUN_DATE"),
+        (jitter("50 6 * * *", "30min"), "can change TARGET_RUN_HOUR"),
     ],
 )
 def test_a_push_warns_about_an_overridden_setting(node, keys, warning):
+    assert_warning(node, keys, warning)
+
+
+@pytest.mark.parametrize(
+    ("reads", "warning"), [("$RUN_DATE", "can change RUN_DATE"), ("$TARGET_RUN_DATE", None)]
+)
+@maestro_format()
+def test_in_maestros_format_jitter_concerns_only_the_dates_that_are_read(node, reads, warning):
+    assert_warning(node, jitter("50 18 * * *", "30min", reads, timezone="America/Bogota"), warning)
+
+
+def assert_warning(node, keys, warning):
     printed = node.push("workflow: " + json.dumps({"id": "warned", "owner": "ana"} | keys)).stderr
     found = [
         line for line in printed.splitlines() if "warning" in line and "this push drops" not in line
