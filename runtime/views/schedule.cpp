@@ -15,6 +15,7 @@
 #include "runtime/views/rows.hpp"
 #include "runtime/views/sources/sources.hpp"
 #include "runtime/views/survey/key_problems.hpp"
+#include "runtime/views/version_to_enable.hpp"
 #include "runtime/views/why/held_triggers.hpp"
 #include "runtime/views/why_dropped.hpp"
 
@@ -249,6 +250,9 @@ json_result why_workflow(const shard_reader& from, const std::string& workflow_i
   json::object out{{"workflow_id", text(workflow_id)}, {"reasons", std::move(reasons)}};
   if (auto off = *version ? off_json(x, (*version)->workflow) : json::object{}; !off.empty())
     out["off"] = std::move(off);
+  if (x.active_version == 0)
+    if (const auto number = TUTTI_TRY(version_to_enable(from, x)))
+      out["version_to_enable"] = *number;
   return json::value(std::move(out));
 }
 

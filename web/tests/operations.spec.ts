@@ -188,8 +188,8 @@ test('a workflow is retried, restarted with other params, deactivated and delete
     is_active: false,
     metadata: { ticket: 'DATA-7' },
   });
-  await button(page, 'Enable version 2').click();
-  await expect(button(page, 'Enable version 2')).toBeHidden();
+  await button(page, 'Enable latest version 2').click();
+  await expect(button(page, 'Enable latest version 2')).toBeHidden();
   await button(page, 'Remove…').click();
   await button(page, 'Remove').click();
   await expect(region(page, 'Next starts')).toContainText('has no schedule');
@@ -223,4 +223,15 @@ test('home shows sources, sinks, missing workers and forecasts', async ({ page }
     /train\/3\s+Expected to be late estimated end/,
   ]);
   await expect(link(page, 'catalog')).toHaveAttribute('href', '/admin/sinks');
+});
+
+test('enabling a workflow keeps its rollback', async ({ page, node }) => {
+  for (const id of ['good', 'bad'])
+    await node.push(`{tutti: 2, workflow: {id: undone, jobs: [job: {id: ${id}, type: noop}]}}`);
+  await node.call('PUT', '/workflows/undone/versions/1/actions/activate');
+  await node.call('PUT', '/workflows/undone/actions/deactivate');
+  await page.goto('/w/undone');
+  await button(page, 'Enable version 1').click();
+  await expect(button(page, 'Enable latest version 2')).toBeHidden();
+  expect(await node.get('/workflows/undone/overview')).toMatchObject({ active_version_id: 1 });
 });

@@ -58,17 +58,14 @@ exit_code activate_workflow_version(const invocation& call, const json_value& ov
     "tutti workflow versions " + id);
 }
 
-/// The version that was active before the workflow was disabled, or else `latest`. Only the
-/// timeline records it, in a sentence that is fixed by Maestro's API.
-result<std::string> last_active_version(const server_link& link, const std::string& id) {
-  constexpr std::string_view marker = "whose last active version is [";
-  const auto timeline = TUTTI_TRY(link.get(workflow_path(id) + "/timeline"));
-  for (const auto& event : elements_of(timeline, "timeline_events")) {
-    const auto log = text_of(event, "log");
-    if (const auto at = log.rfind(marker); at != std::string::npos)
-      return log.substr(0, log.find(']', at)).substr(at + marker.size());
-  }
-  return std::string{"latest"};
+/// @pre The workflow is disabled.
+result<std::string> get_version_to_enable(const server_link& link, const std::string& id) {
+  const auto why = TUTTI_TRY(link.get(workflow_path(id) + "/why"));
+  if (const auto version = number_of(why, "version_to_enable"); version != 0)
+    return std::to_string(version);
+  return error{ec::conflict, "the server does not report which version of " + id
+                               + " was active last; name one with: tutti workflow enable " + id
+                               + " VERSION"};
 }
 
 /// Turns triggers back on that properties have disabled. In an environment it does nothing, since
@@ -94,7 +91,7 @@ status turn_on_workflow(const server_link& link, const std::string& id,
                         R"({"time_trigger_disabled": false, "signal_trigger_disabled": false})",
                         "application/json"));
   if (has("disabled")) {
-    const auto version = TUTTI_TRY(last_active_version(link, id));
+    const auto version = TUTTI_TRY(get_version_to_enable(link, id));
     TUTTI_TRY(send_activation(link, id, version, 0));
   }
   if (has("paused"))
@@ -211,7 +208,7 @@ exit_code enable_workflow(const invocation& call) {
   if (call.given.words.size() > 1)
     return activate_workflow_version(call, *overview, call.given.words[1]);
   const auto active = number_of(*overview, "active_version_id");
-  const auto version = active == 0 ? last_active_version(call.link(), call.given.words.front())
+  const auto version = active == 0 ? get_version_to_enable(call.link(), call.given.words.front())
                                    : std::to_string(active);
   return version ? activate_workflow_version(call, *overview, *version)
                  : report(call, version.error());

@@ -1,7 +1,7 @@
 import { get, isForbidden, request } from '../../api/client';
 import { ifWorkflowUnchanged } from '../../api/records';
 import { versionPath, workflowPath } from '../../api/routes';
-import type { WorkflowOff, WorkflowOverviewResponse } from '../../api/types';
+import type { Why, WorkflowOverviewResponse } from '../../api/types';
 import { confirm } from '../../lib/feedback';
 import { sentence } from '../../lib/format';
 import { navigate } from '../../lib/url';
@@ -19,14 +19,19 @@ async function callersOf(name: string) {
 
 interface Props {
   overview: WorkflowOverviewResponse;
-  off?: WorkflowOff;
+  why?: Why;
 }
 
 /** The buttons that disable, enable and delete a workflow. */
-export function Lifecycle({ overview, off }: Props) {
+export function Lifecycle({ overview, why }: Props) {
   const { workflow_id: id, latest_version_id: latest } = overview;
   const route = workflowPath(id);
   const ifSameActive = { query: ifWorkflowUnchanged(overview, overview.active_version_id) };
+  // The latest version may be the one that a rollback has replaced, or an edit since then.
+  const versionsToEnable =
+    overview.active_version_id || !why
+      ? []
+      : [...new Set([why.version_to_enable ?? latest, latest])];
   const deactivate = async () => {
     await request('PUT', `${route}/actions/deactivate`, ifSameActive);
     return `Disabled ${id}`;
@@ -49,17 +54,20 @@ export function Lifecycle({ overview, off }: Props) {
   }
   return (
     <>
-      {!overview.active_version_id && (
+      {versionsToEnable.map((version, index) => (
         <ActionButton
-          label={`Enable version ${latest}`}
+          key={version}
+          label={index === 0 ? `Enable version ${version}` : `Enable latest version ${version}`}
           requires={['edit', `workflow:${id}`]}
           run={async () => {
-            await request('PUT', `${versionPath(id, latest)}/actions/activate`, ifSameActive);
-            return `New runs of ${id} use version ${latest}`;
+            await request('PUT', `${versionPath(id, version)}/actions/activate`, ifSameActive);
+            return `New runs of ${id} use version ${version}`;
           }}
         />
-      )}
-      {off?.causes.some((cause) => ['schedule_disabled', 'signals_disabled'].includes(cause)) && (
+      ))}
+      {why?.off?.causes.some((cause) =>
+        ['schedule_disabled', 'signals_disabled'].includes(cause),
+      ) && (
         <ActionButton
           label="Enable triggers"
           requires={['edit', `workflow:${id}`]}

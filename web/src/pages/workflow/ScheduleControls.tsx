@@ -35,7 +35,7 @@ function ScheduleForm({ version: { workflow, is_active }, initial, push, onSaved
     const entry = entryOf(schedule);
     if (!(await push(entry))) return 'Nothing has changed';
     onSaved();
-    const when = is_active ? 'is scheduled' : 'is scheduled once you enable it';
+    const when = is_active ? 'is scheduled' : 'is scheduled once you enable its latest version';
     return `${workflow.id} ${when}: ${describeTrigger(entry, workflow.calendar)}`;
   };
   return (

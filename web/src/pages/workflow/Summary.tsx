@@ -1,7 +1,7 @@
 import { request } from '../../api/client';
 import { useApi } from '../../api/queries';
 import { workflowPath } from '../../api/routes';
-import type { WorkflowDefinition, WorkflowOff, WorkflowOverviewResponse } from '../../api/types';
+import type { Why, WorkflowDefinition, WorkflowOverviewResponse } from '../../api/types';
 import { cli } from '../../lib/cli';
 import { count, day } from '../../lib/format';
 import { formHref } from '../../lib/links';
@@ -25,8 +25,8 @@ interface Props {
 export function Summary({ overview, version }: Props) {
   const { metadata } = version;
   const { CREATED: queued = 0, IN_PROGRESS: running = 0 } = overview.nonterminal_instances ?? {};
-  // The overview is Maestro's response, and cannot have this field.
-  const off = useApi(`${workflowPath(overview.workflow_id)}/why`).data?.off;
+  // The overview is Maestro's response, and cannot have these fields.
+  const why = useApi(`${workflowPath(overview.workflow_id)}/why`).data;
   const text = `Owner ${nameOf(overview.properties_snapshot.owner)}, version ${metadata.workflow_version_id} of ${day(metadata.create_time)}`;
   return (
     <>
@@ -40,16 +40,16 @@ export function Summary({ overview, version }: Props) {
           {count(queued)} queued
         </Status>
       )}
-      {off && <Off badge off={off} />}
+      {why?.off && <Off badge off={why.off} />}
       <span className="soft cut" title={text}>
         {text}
       </span>
-      <Actions overview={overview} version={version} off={off} />
+      <Actions overview={overview} version={version} why={why} />
     </>
   );
 }
 
-function Actions({ overview, version, off }: Props & { off?: WorkflowOff }) {
+function Actions({ overview, version, why }: Props & { why?: Why }) {
   const { workflow_id: id, paused } = overview;
   const { CREATED: queued = 0, IN_PROGRESS: running = 0 } = overview.nonterminal_instances ?? {};
   const pinned = useStore(pins).split(' ').includes(id);
@@ -98,7 +98,7 @@ function Actions({ overview, version, off }: Props & { off?: WorkflowOff }) {
           Open form
         </a>
       )}
-      <Lifecycle overview={overview} off={off} />
+      <Lifecycle overview={overview} why={why} />
     </div>
   );
 }
