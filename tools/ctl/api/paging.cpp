@@ -14,6 +14,16 @@ namespace tutti::ctl {
 
 namespace {
 
+/// Gets a page. If a shard does not respond, asks again for what the other shards have. That is
+/// done only after a failure, because the routes that read one shard reject `partial`.
+result<json_value> get_page_or_part(const server_link& link, const std::string& target) {
+  auto complete = link.get(target);
+  if (complete || complete.error().code != ec::internal)
+    return complete;
+  auto partial = link.get(target + "&partial=true");
+  return partial ? std::move(partial) : std::move(complete);
+}
+
 std::string with_query(const std::string& target, const std::string& name,
                        const std::string& value) {
   if (value.empty())
@@ -98,8 +108,7 @@ result<json_value> get_list(const server_link& link, const std::string& target, 
   const auto missing_count = [&] { return count - std::ssize(elements_of(all, "elements")); };
   const auto add = [&](const std::string& after) -> result<json_value> {
     const auto sized = with_query(target, "first", std::to_string(missing_count()));
-    // If a shard does not respond, the page has what the other shards have.
-    auto page = TUTTI_TRY(link.get(with_query(sized + "&partial=true", "cursor", after)));
+    auto page = TUTTI_TRY(get_page_or_part(link, with_query(sized, "cursor", after)));
     if (all.is_null())
       all = page;
     else
