@@ -98,7 +98,6 @@ nav:
       - reference/templates.md
       - reference/limits.md
       - reference/defaults.md
-      - reference/editions.md
       - reference/python.md
       - reference/python-behavior.md
       - reference/dynamic-calls.md

@@ -1,4 +1,4 @@
-# Builds and tests the dbt project in ./dbt. With --in-place, the tables are in dbt/shop.duckdb afterwards.
+# Builds and tests the dbt project in ./dbt. On a local server, the tables are in dbt/shop.duckdb afterwards.
 # Without it, that database is temporary, and the run warns about it.
 # Requires dbt on the path (pip install dbt-duckdb).
 tutti: 2

@@ -61,7 +61,7 @@ def check(partitions: list[Partition], expected: list[dt.date]) -> dt.date:
     return longest.day
 
 
-@tutti.workflow(id="daylight", edition=2)
+@tutti.workflow(id="daylight")
 def backfill(first: dt.date = dt.date(2021, 1, 1), last: dt.date = dt.date(2022, 1, 1)) -> dt.date:
     cities = latitudes()
     dates = days(first, last)

@@ -64,7 +64,7 @@ def alert(error: float) -> None:
     print(f"the best model is still off by {error:.1f}")
 
 
-@tutti.workflow(edition=2)
+@tutti.workflow
 def sweep(goal: float = 50) -> Trial:
     data = load()
     top = best(

@@ -57,7 +57,7 @@ def evaluate(model: MLPClassifier, digits: Digits) -> float:
     return float(model.score(digits.images[:TEST_IMAGES], digits.labels[:TEST_IMAGES]))
 
 
-@tutti.workflow(edition=2)
+@tutti.workflow
 def training(epochs: int = 20, kill_at_epoch: int = 0) -> float:
     digits = load()
     return evaluate(train(digits, epochs, kill_at_epoch), digits)

@@ -59,8 +59,7 @@ int main(int argc, char** argv) {
   caf::actor_system system{config};
   const auto tutti = client::connect(system, {.nodes = {argv + 4, argv + argc},
                                               .credential_file = argv[3],
-                                              .token = token ? token : "",
-                                              .edition = 2});
+                                              .token = token ? token : ""});
   if (tutti)
     system.spawn(follow, *tutti, std::string{argv[1]}, std::string{argv[2]});
   else

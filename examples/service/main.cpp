@@ -69,8 +69,7 @@ int main(int argc, char** argv) {
   caf::actor_system system{config};
   const auto tutti = client::connect(system, {.nodes = {argv + 2, argv + argc},
                                               .credential_file = argv[1],
-                                              .token = token ? token : "",
-                                              .edition = 2});
+                                              .token = token ? token : ""});
   if (!tutti) {
     std::cerr << client::describe(tutti.error()) << '\n';
     return 1;

@@ -50,7 +50,7 @@ def test_a_json_definition_is_valid(text, tmp_path):
 
 def test_the_example_files_match_the_schema_of_the_strict_format():
     validator = jsonschema.Draft7Validator(
-        json.loads(subprocess.check_output([BIN / "tutti", "schema", "--strict"]))
+        json.loads(subprocess.check_output([BIN / "tutti", "workflow", "schema", "--strict"]))
     )
     documents = [yaml.safe_load(path.read_text()) for path in (ROOT / "examples").rglob("*.yaml")]
     workflows = [document for document in documents if "workflow" in document]

@@ -61,7 +61,7 @@ def evaluate(model: RandomForestClassifier, data: pd.DataFrame) -> int:
     return 1000 * model.n_estimators + correct
 
 
-@tutti.workflow(edition=2)
+@tutti.workflow
 def training() -> int:
     data = load()
     return evaluate(train(split(data, 0)), split(data, 1))

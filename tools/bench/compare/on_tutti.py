@@ -39,7 +39,7 @@ class Tutti:
         """With `pandas`, even workflows that do not use pandas import it, because the cost of a fork grows with the size of the process."""
         self.start(site, programs, install.python_environment(workflows[0].environment))
         is_real = workflows[0].environment == real_work.ENVIRONMENT
-        options = ["edition=2"] * is_real + ["dynamic=True"] * dynamic
+        options = ["dynamic=True"] * dynamic
         sources = {
             workflow.name: workflow.source(
                 tutti_syntax(
