@@ -63,7 +63,7 @@ def test_steps_run_as_the_project_whoever_pushes_or_leaves(node, team, editor):
     job = {
         "env": {"A": {"secret": f"{team}/db"}, "B": {"secret": "shared/db"}},
         "announce": {"shared.ready": {"n": 1}},
-        "script": f'test "${{#A}} ${{#B}}" = "7 13" && tutti signal {team}.done -p n=1 >/dev/null && tutti whoami',
+        "script": f'test "${{#A}} ${{#B}}" = "7 13" && tutti signal send {team}.done -p n=1 >/dev/null && tutti whoami',
     }
     push(editor, name)
     push(User(node, "ci", f"edit project:{team}"), name, **job)
@@ -398,7 +398,7 @@ def test_the_lists_of_a_member_have_the_project_and_what_others_share(node, team
         node.ok("POST", "/workflows", definition(name, properties=properties))
         node.tutti("workflow", "pause", name)
     assert [row["workflow_id"] for row in member.get(f"/workflows?q={team}")["elements"]] == names
-    command = ["attention", "--match", team, "-n", "2", "-o", "json"]
+    command = ["status", "--match", team, "-n", "2", "-o", "json"]
     first = json.loads(node.tutti(*command, "--all", token=member.token).stdout)
     rest = json.loads(
         node.tutti(*command, "--after", first["page_info"]["end_cursor"], token=member.token).stdout

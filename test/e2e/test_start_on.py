@@ -7,6 +7,9 @@ import signal
 import pytest
 from harness import eventually
 from partition_harness import DAY, push, send, start, trigger_state, values, wait_for_runs
+from yaml_format import maestro_format
+
+RAW_FILES = {"w/files": {"day": "$day", "file": "$file", "kind": "raw"}}
 
 
 def why(node, name):
@@ -89,8 +92,7 @@ def test_a_signal_and_a_backfill_give_a_run_the_same_date(node, name, key, decla
         node,
         name,
         start_on={f"{name}/a": {"day": key}, f"{name}/b": {"day": key}},
-        yesterday="$RUN_DATE_MINUS_1",
-        **declared,
+        params={"yesterday": "$RUN_DATE_MINUS_1", **declared},
     )
     send(node, f"{name}/a", day=20250302)
     send(node, f"{name}/b", day="2025-03-02")
@@ -104,7 +106,12 @@ def test_a_signal_and_a_backfill_give_a_run_the_same_date(node, name, key, decla
 
 
 def test_a_manual_start_for_a_day_moves_the_built_in_dates(node):
-    push(node, "manual", start_on={"m/a": DAY}, yesterday="$RUN_DATE_MINUS_1", path="in/$day")
+    push(
+        node,
+        "manual",
+        start_on={"m/a": DAY},
+        params={"yesterday": "$RUN_DATE_MINUS_1", "path": "in/$day"},
+    )
     start(node, "manual", day="20250302")
     assert values(node, "manual", 1, "yesterday", "path") == [("20250301", "in/20250302")]
 
@@ -144,8 +151,8 @@ def test_a_rerun_of_the_producer_reaches_start_on_and_wait_for_but_not_signal_tr
 
 
 def test_a_cycle_of_reruns_ends(node):
-    push(node, "ping", {"announce": {"c/ping": DAY}}, start_on={"c/pong": DAY}, day="1")
-    push(node, "pong", {"announce": {"c/pong": DAY}}, start_on={"c/ping": DAY}, day="1")
+    push(node, "ping", {"announce": {"c/ping": DAY}}, start_on={"c/pong": DAY}, params={"day": "1"})
+    push(node, "pong", {"announce": {"c/pong": DAY}}, start_on={"c/ping": DAY}, params={"day": "1"})
     start(node, "ping")
     eventually(lambda: "would never end" in why(node, "ping"))
     assert wait_for_runs(node, "ping", 2) == wait_for_runs(node, "pong", 2) == ["SUCCEEDED"] * 2
@@ -166,7 +173,8 @@ def test_json_has_the_same_key_and_the_stored_form_survives_yaml(node):
         {"definitions": {"js/a": {"join_keys": ["day"]}}, "key_params": ["day"]},
         {"definitions": {"js/b": {}}, "key_params": []},
     ]
-    node.push(node.get("/workflows/json/versions/1/yaml")["yaml"])
+    with maestro_format():
+        node.push(node.get("/workflows/json/versions/1/yaml")["yaml"])
     assert node.get("/workflows/json/versions/latest")["workflow"]["signal_triggers"] == stored
     send(node, "js/a", day=1)
     send(node, "js/b")
@@ -195,6 +203,7 @@ def test_a_bad_trigger_is_rejected_with_its_line(node, start_on, message):
 
 
 @pytest.mark.parametrize(("value", "warns"), [("$day-1", True), ("$month-01", False)])
+@maestro_format()
 def test_an_offset_in_wait_for_gets_a_warning(node, value, warns):
     text = f"workflow: {{id: offset, owner: ana, day: x, month: x, jobs: [job: {{id: a, type: noop, wait_for: {{a: {{day: {value}}}}}}}]}}"
     assert (
@@ -272,25 +281,18 @@ def test_invalid_offsets_of_a_dependency_are_rejected(node, offsets, error):
             {},
             "$file comes from a signal",
         ),
-        (
-            {"script": "true", "announce": {"w/files": {"kind": "raw"}}},
-            {},
-            "triggers this workflow itself",
-        ),
-        ({"script": "true", "announce": {"w/files": {"kind": "clean"}}}, {}, None),
     ],
 )
-def test_a_push_warns_of_pasted_params_and_of_a_workflow_that_triggers_itself(
-    node, job, keys, hint
-):
-    pushed = push(
-        node,
-        "warned",
-        {"type": "shell", **job},
-        start_on={"w/files": {"day": "$day", "file": "$file", "kind": "raw"}},
-        **keys,
-    )
-    assert hint in pushed.stderr if hint else "hint" not in pushed.stderr
+@maestro_format()
+def test_a_push_warns_of_pasted_params(node, job, keys, hint):
+    pushed = push(node, "warned", {"type": "shell", **job}, start_on=RAW_FILES, **keys)
+    assert hint in pushed.stderr if hint else "comes from a signal" not in pushed.stderr
+
+
+@pytest.mark.parametrize(("kind", "warns"), [("raw", True), ("clean", False)])
+def test_a_push_warns_of_a_workflow_that_triggers_itself(node, kind, warns):
+    pushed = push(node, "cyclic", {"announce": {"w/files": {"kind": kind}}}, start_on=RAW_FILES)
+    assert ("triggers this workflow itself" in pushed.stderr) == warns
 
 
 def test_held_events_survive_a_crash_and_expire_with_the_signal(start_node):
@@ -336,7 +338,7 @@ def test_signal_triggers_keep_the_limit_of_maestro(node):
 
 
 def test_a_date_key_that_is_a_midnight_sets_the_date_of_the_run(node):
-    push(node, "midnights", date="$RUN_DATE", start_on={"midnights": DAY})
+    push(node, "midnights", params={"date": "$RUN_DATE"}, start_on={"midnights": DAY})
     days = ["2025-01-01T00:00:00", "2025-01-02T00:00:00+09:00", "2025-01-03T00:00:00.000Z"]
     for day in days:
         send(node, "midnights", day=day)
@@ -346,7 +348,12 @@ def test_a_date_key_that_is_a_midnight_sets_the_date_of_the_run(node):
 
 
 def test_a_backfill_uses_the_file_of_a_loaded_day(node):
-    push(node, "loader", start_on={"l/files": {"day": "$day", "path": "$file"}}, file="a.csv")
+    push(
+        node,
+        "loader",
+        start_on={"l/files": {"day": "$day", "path": "$file"}},
+        params={"file": "a.csv"},
+    )
     send(node, "l/files", day=20250102, path="b.csv")
     wait_for_runs(node, "loader", 1)
     backfill = (

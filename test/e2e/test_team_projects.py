@@ -98,7 +98,7 @@ def test_a_rename_and_its_rollback_keep_dates_state_pause_and_callers(node, team
     assert node.get(f"{new}/overview")["paused"]
     assert team.lead.get(f"{new}/state?key=mark")["elements"][0]["value"] == 7
     assert "by-new" in team.tutti("workflow", "usages", "PROJECT.new")
-    for listing in (["ps", "--all"], ["runs", "PROJECT.old"]):
+    for listing in (["workflow", "list"], ["runs", "PROJECT.old"]):
         assert f"{team.name}.new" in team.tutti(*listing, "-o", "text")
     team.tutti("workflow", "resume", "PROJECT.new")
     team.tutti("backfill", "PROJECT.new", *DAYS, "--wait")
@@ -130,11 +130,11 @@ def test_pages_and_suggested_commands_have_the_new_id(team):
     )
     team.tutti("workflow", "pause", "PROJECT.new")
     for line in (
-        "attention",
+        "status",
         "get ID 1",
         "get ID 1 a",
         "why ID",
-        "lineage ID",
+        "signal lineage ID",
         "restart ID 1",
         "run ID -d",
         "why ID 2",
@@ -167,6 +167,7 @@ def test_a_rename_takes_no_id_and_no_workflow_of_others(node, team):
 
 def test_a_single_push_renames_a_workflow_with_a_bundle(node):
     (node.folder / "code").mkdir()
+    node.file("!text", "code/.tuttiignore")
     for keys in ("id: first", "id: second, renamed_from: first"):
         node.file(keys, "code/text")
         node.run(

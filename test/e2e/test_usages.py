@@ -188,10 +188,10 @@ def test_the_calls_of_a_dynamic_workflow_count_for_its_step(start_node):
 def test_remote_validation_warns_about_dangling_names(node):
     jobs = "subworkflow: {id: a, workflow_id: child}, job: {id: b, type: Sql, secrets: {KEY: {secret: key}}, sql: {connection: db, query: x}}"
     check = ("validate", "--strict", "--remote")
-    warnings = node.tutti(*check, node.file(strict("parent", jobs))).stderr
-    assert all(name in warnings for name in ("workflow [child]", "secret [key]", "connection [db]"))
     parent = node.file(strict("parent", jobs))
-    assert node.tutti(*check, parent, code=None).returncode != 0
+    warnings = node.tutti("validate", "--remote", parent).stderr
+    assert all(name in warnings for name in ("workflow [child]", "secret [key]", "connection [db]"))
+    node.tutti(*check, parent, code=4)
     node.ok("PUT", "/secrets?name=key", {"value": "a long value"})
     others = (
         node.file(strict("child", "job: {id: a, type: noop}"), "child.yaml"),
