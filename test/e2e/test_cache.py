@@ -32,7 +32,7 @@ def lookup(node, name):
 def test_input_files_count_by_content_and_a_hit_has_the_output_files(node):
     node.push(
         definition(
-            "files",
+            "filed",
             {"id": "make", "script": "echo $text > a", "output_files": ["a"]},
             {
                 "script": f"{UNIQUE} a > b",
@@ -47,30 +47,30 @@ def test_input_files_count_by_content_and_a_hit_has_the_output_files(node):
     )
 
     def run(*options):
-        node.tutti("run", "files", *options)
-        return node.tutti("logs", "files", "latest", "show", "-o", "text").stdout
+        node.tutti("run", "filed", *options)
+        return node.tutti("logs", "filed", "latest", "show", "-o", "text").stdout
 
     first = run()
     assert run() == first
-    logs = node.tutti("logs", "files", 2, "only", code=None)
+    logs = node.tutti("logs", "filed", 2, "only", code=None)
     assert "step [only] of run 1" in logs.stdout + logs.stderr
     assert run("-p", "text=two").endswith("two\n")
     assert first != run("--bypass-cache") == run()
     assert (
-        len(json.loads(node.tutti("cache", "list", "files", "-o", "json").stdout)["elements"]) == 2
+        len(json.loads(node.tutti("cache", "list", "filed", "-o", "json").stdout)["elements"]) == 2
     )
     assert (
         "cached nothing under the name [typo]"
-        in node.tutti("cache", "clear", "files", "typo", code=None).stderr
+        in node.tutti("cache", "clear", "filed", "typo", code=None).stderr
     )
-    assert node.call("DELETE", "/workflows/files/cache?name=").status == 400
-    cursor = node.get("/workflows/files/cache?first=1")["page_info"]["end_cursor"]
-    assert len(node.get(f"/workflows/files/cache?cursor={cursor}")["elements"]) == 1
+    assert node.call("DELETE", "/workflows/filed/cache?name=").status == 400
+    cursor = node.get("/workflows/filed/cache?first=1")["page_info"]["end_cursor"]
+    assert len(node.get(f"/workflows/filed/cache?cursor={cursor}")["elements"]) == 1
     assert (
-        node.tutti("cache", "clear", "files", "only", "-o", "text").stdout
+        node.tutti("cache", "clear", "filed", "only", "-o", "text").stdout
         == "Cleared 2 cached results\n"
     )
-    assert lookup(node, "files") == "the cache was cleared"
+    assert lookup(node, "filed") == "the cache was cleared"
 
 
 def test_a_clear_continues_beyond_one_slice(node):
