@@ -57,8 +57,12 @@ endforeach()
 tutti_add_test(sim_short sim QUICK COMPUTES COMMAND $<TARGET_FILE:tutti-sim> --seeds 1001..1005)
 tutti_add_test(sim_short_cluster sim QUICK COMPUTES COMMAND $<TARGET_FILE:tutti-sim> --nodes 3 --seeds 1001..1002)
 tutti_add_test(sim_all_features sim COMPUTES COMMAND $<TARGET_FILE:tutti-sim> --features all --seeds 1001..1001)
-tutti_doctest(sim_coverage sim sim_test sim/coverage_test.cpp COMPUTES COST 900)
-tutti_doctest(sim sim sim_test sim/* COMPUTES COST 700 FILTERS -sfe=*/coverage_test.cpp)
+foreach(faults links clocks drains slow-disks)
+  tutti_add_test(sim_${faults} sim COMPUTES
+    COMMAND $<TARGET_FILE:tutti-sim> --nodes 3 --only ${faults} --features none --seeds 1001..1002)
+endforeach()
+# tools/nightly runs the excluded files, whose cases need many seeds.
+tutti_doctest(sim sim sim_test sim/* COMPUTES FILTERS -sfe=*/coverage_test.cpp,*/world_test.cpp,*/worker_laws_test.cpp)
 
 set(failover "SIGKILL of the busiest node under load*")
 set(cluster_options SLOTS 3 TIMEOUT 1800 COST 300)
@@ -69,9 +73,6 @@ tutti_doctest(cluster cluster cluster_test cluster/* ${cluster_options} FILTERS 
 # A failing seed prints a command of this program.
 tutti_label(sim tutti-sim)
 tutti_label(quick tutti-sim tuttid tutti tutti-step)
-
-# No test runs these, but a build without a target includes them.
-add_dependencies(tests tutti-bench tutti-bench-load tutti-bench-worker)
 
 add_subdirectory(fuzz)
 add_subdirectory(faults)
@@ -111,4 +112,6 @@ set(lint COMPUTES DIRECTORY ${PROJECT_SOURCE_DIR} COMMAND python3 tools/dev/lint
 tutti_add_test(lint_format style QUICK ${lint} format)
 tutti_add_test(lint_names style QUICK ${lint} names)
 tutti_add_test(lint_python style QUICK COST 100 ${lint} python)
+tutti_add_test(lint_shell style ${lint} shell)
+tutti_add_test(lint_rust style ${lint} rust)
 tutti_add_test(lint_tidy style COST 800 ${lint} tidy)
