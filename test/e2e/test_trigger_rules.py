@@ -4,6 +4,7 @@ import json
 
 import pytest
 from manifest_harness import Project, flow
+from yaml_format import maestro_format
 
 JOBS = """
   owner: ana
@@ -18,9 +19,10 @@ JOBS = """
 """
 
 
+@maestro_format()
 def test_the_keys_are_params_in_maestros_format(node):
     path = node.file(f"workflow:\n  id: rules-maestro{JOBS}")
-    workflow = json.loads(node.tutti("convert", path).stdout)["workflow"]
+    workflow = json.loads(node.tutti("workflow", "convert", path).stdout)["workflow"]
     steps = [entry["step"] for entry in workflow["steps"]]
     for owner, key in [
         (workflow, "result_from"),
@@ -34,9 +36,9 @@ def test_the_keys_are_params_in_maestros_format(node):
 
 def test_rules_decide_steps_and_survive_conversion(node):
     name = "rules-strict"
-    path = node.file(f"tutti: 1\nworkflow:\n  id: {name}{JOBS}")
+    path = node.file(f"tutti: 2\nworkflow:\n  id: {name}{JOBS}")
     node.tutti("run", path)
-    assert "ALL_SKIPPED is not met" in node.tutti("watch", name, 1, "-o", "text").stdout
+    assert "ALL_SKIPPED is not met" in node.tutti("run", "watch", name, 1, "-o", "text").stdout
     progress = node.get(f"/workflows/{name}/instances/1/runs/1/progress")
     assert progress["status"] == "SUCCEEDED"
     assert [step.get("reason", step["status"]) for step in progress["steps"]] == [
@@ -49,10 +51,12 @@ def test_rules_decide_steps_and_survive_conversion(node):
     ]
     assert "upstream step [load] failed" in node.tutti("why", name, 1).stdout
     assert "ALL_SKIPPED is not met" in node.tutti("why", name, 1, "unused").stdout
-    as_json = node.tutti("convert", path).stdout
+    as_json = node.tutti("workflow", "convert", path).stdout
     path.with_suffix(".json").write_text(as_json)
-    as_yaml = node.tutti("convert", path.with_suffix(".json")).stdout
-    assert json.loads(node.tutti("convert", node.file(as_yaml)).stdout) == json.loads(as_json)
+    as_yaml = node.tutti("workflow", "convert", path.with_suffix(".json")).stdout
+    with maestro_format():
+        written = node.file(as_yaml)
+    assert json.loads(node.tutti("workflow", "convert", written).stdout) == json.loads(as_json)
 
 
 @pytest.mark.parametrize(
@@ -68,7 +72,7 @@ def test_rules_decide_steps_and_survive_conversion(node):
 def test_a_setting_without_effect_is_rejected(node, old, new, message):
     done = node.tutti(
         "push",
-        node.file(f"tutti: 1\nworkflow:\n  id: rules-invalid{JOBS.replace(old, new)}"),
+        node.file(f"tutti: 2\nworkflow:\n  id: rules-invalid{JOBS.replace(old, new)}"),
         code=None,
     )
     assert done.returncode != 0 and message in done.stderr
@@ -88,7 +92,7 @@ SHIP = "job: {id: ship, type: noop, trigger_rule: all_done}"
 
 def push_sequence(node, name, *jobs, keys=""):
     node.push(
-        f"tutti: 1\nworkflow: {{id: {name}, owner: ana, dag: sequential, run_strategy: parallel, jobs: [{', '.join(jobs)}], {keys}}}"
+        f"tutti: 2\nworkflow: {{id: {name}, owner: ana, dag: sequential, run_strategy: parallel, jobs: [{', '.join(jobs)}], {keys}}}"
     )
 
 
@@ -101,31 +105,6 @@ def result_of(node, name, instance, *args):
     node.tutti("run", name, *args, code=None)
     progress = node.get(f"/workflows/{name}/instances/{instance}/runs/1/progress")
     return progress["status"], progress["steps"][-1]["status"]
-
-
-@pytest.mark.parametrize("form", ["failure", "nested-failure", "loop-skip", "nested-skip"])
-def test_no_rule_or_skip_passes_the_approval_of_the_active_subworkflow(node, form):
-    name = "rules-" + form
-    review, middle = name + "-review", name + "-middle"
-    push_sequence(node, review, GATE)
-    push_sequence(node, review, PLAIN)
-    jobs = f"{SKIPS if 'skip' in form else FAILS}, {call(review)}"
-    if "nested" in form:
-        push_sequence(node, middle, jobs)
-        jobs = call(middle)
-    elif "loop" in form:
-        jobs = f"foreach: {{id: each, loop_params: {{i: [1]}}, dag: sequential, jobs: [{jobs}]}}"
-    push_sequence(node, name, jobs, SHIP, keys="result_from: leaves")
-    assert result_of(node, name, 1) == ("SUCCEEDED", "SUCCEEDED")
-    node.ok("PUT", f"/workflows/{review}/versions/1/actions/activate")
-    assert result_of(node, name, 2) == ("FAILED", "NOT_CREATED")
-
-
-def test_a_job_skips_the_approval_of_a_child_that_nothing_waits_for(node):
-    push_sequence(node, "rules-detached-review", SKIPS, GATE)
-    push_sequence(node, "rules-detached", "subworkflow: {id: rules-detached-review, sync: false}")
-    node.tutti("run", "rules-detached")
-    node.tutti("watch", "rules-detached-review", 1)
 
 
 @pytest.mark.parametrize(
@@ -141,15 +120,15 @@ def test_a_plan_looks_up_the_approvals_of_subworkflows(node, job, effect):
         SHIP,
     ]
     node.run(
-        f"tutti: 1\nworkflow: {{id: {name}, jobs: [{', '.join(jobs[:2])}, job: {{id: ship, type: noop}}, {PLAIN}]}}",
+        f"tutti: 2\nworkflow: {{id: {name}, jobs: [{', '.join(jobs[:2])}, job: {{id: ship, type: noop}}, {PLAIN}]}}",
         code=1,
     )
-    node.push(f"tutti: 1\nworkflow: {{id: {name}, jobs: [{', '.join(jobs)}, {PLAIN}]}}")
+    node.push(f"tutti: 2\nworkflow: {{id: {name}, jobs: [{', '.join(jobs)}, {PLAIN}]}}")
     restart = ("restart", name, 1, "gate", "--version", "latest")
     planned = json.loads(node.tutti(*restart, "--dry-run").stdout)["run"]["steps"][2]
     assert (planned["effect"], planned.get("conditional", False)) == (effect, False)
     node.tutti(*restart)
-    node.tutti("watch", name, 1, code=1)
+    node.tutti("run", "watch", name, 1, code=1)
     ship = node.get(f"/workflows/{name}/instances/1/runs/2/progress")["steps"][2]
     assert ship["status"] == ("SUCCEEDED" if effect == "RUN" else "NOT_CREATED")
 
@@ -166,20 +145,6 @@ def test_no_rule_passes_a_subworkflow_with_a_computed_id(node):
     )
     assert result_of(node, "rules-computed", 1) == ("SUCCEEDED", "UNSATISFIED")
     assert "may have an approval" in node.tutti("why", "rules-computed", 1, "ship").stdout
-
-
-@pytest.mark.parametrize("form", ["run", "step", "loop"])
-def test_a_rule_passes_a_subworkflow_without_approval_that_a_param_of_the_run_names(node, form):
-    name = "rules-named-" + form
-    push_sequence(node, name + "-plain", PLAIN)
-    push_sequence(node, name + "-review", GATE)
-    caller = {
-        "run": call(name + "-$kind"),
-        "step": f"subworkflow: {{id: call, workflow_id: {name}-$kind, params: {{kind: review}}}}",
-        "loop": f"foreach: {{id: each, loop_params: {{kind: [review]}}, jobs: [{call(name + '-$kind')}]}}",
-    }[form]
-    push_sequence(node, name, FAILS, caller, SHIP, keys="params: {kind: plain}")
-    assert result_of(node, name, 1) == ("FAILED", "SUCCEEDED" if form == "run" else "NOT_CREATED")
 
 
 def test_no_rule_passes_the_approval_that_a_deployment_adds(node):

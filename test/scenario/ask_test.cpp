@@ -22,15 +22,15 @@ std::string loop_and_question(int n, const std::string& p,
          + std::to_string(n + 1) + R"(}}
           jobs: [job: {id: s, type: noop, )"
          + p + R"(}]
-      - job: {id: a, type: noop, "!all<)"
-         + type + R"(>": "params.getFromForeach('f', 's', 'p');"})";
+      - job: {id: a, type: noop, params: {"!all<)"
+         + type + R"(>": "params.getFromForeach('f', 's', 'p');"}})";
 }
 
 } // namespace
 
 TEST_CASE("the values of a loop are an array, one for each iteration") {
   world w;
-  w.push(loop_and_question(3, R"("!p<long>": "i * 10")"));
+  w.push(loop_and_question(3, R"(params: {"!p<long>": "i * 10"})"));
   w.start();
   CHECK(w.run() == "SUCCEEDED");
   CHECK(w.step_param("a", "all") == "[10,20,30]");
@@ -38,7 +38,7 @@ TEST_CASE("the values of a loop are an array, one for each iteration") {
 
 TEST_CASE("values of a loop come from all its parts, in order, and leave nothing behind") {
   world w;
-  w.push(loop_and_question(2000, R"("!p<string>": "'x' + i")", "array<string>"));
+  w.push(loop_and_question(2000, R"(params: {"!p<string>": "'x' + i"})", "array<string>"));
   w.start();
   REQUIRE(w.run() == "SUCCEEDED");
   auto all = boost::json::parse(w.step_param("a", "all")).as_array();
@@ -58,8 +58,8 @@ TEST_CASE("iterations without a value give a zero or an empty text") {
           ranges: {i: {from: 1, to: 4}}
           jobs:
             - job: {id: look, type: noop, transition: [IF i == 2 THEN s]}
-            - job: {id: s, type: noop, "!p<long>": "i"}
-      - job: {id: a, type: noop, "!all<array<long>>": "params.getFromForeach('f', 's', 'p')"})~");
+            - job: {id: s, type: noop, params: {"!p<long>": "i"}}
+      - job: {id: a, type: noop, params: {"!all<array<long>>": "params.getFromForeach('f', 's', 'p')"}})~");
   w.start();
   CHECK(w.step_param("a", "all") == "[0,2,0]");
 }
@@ -73,8 +73,9 @@ TEST_CASE("a step tells the others what the engine adds to its params") {
       - job:
           id: b
           type: noop
-          text: "${step_id@a} ${a__step_attempt_id}"
-          "!uuid": "params.getFromStep('a', 'step_instance_uuid')")~");
+          params:
+            text: "${step_id@a} ${a__step_attempt_id}"
+            "!uuid": "params.getFromStep('a', 'step_instance_uuid')")~");
   w.start();
   CHECK(w.step_param("b", "text") == R"("a 1")");
   auto uuid = w.step_view("a").at("step_uuid").as_string();
@@ -90,7 +91,7 @@ TEST_CASE("steps of loops tell what the engine adds to their params, too") {
           id: f
           loop_params: {i: [1, 2]}
           jobs: [job: {id: s, type: noop}]
-      - job: {id: a, type: noop, "!all<array<string>>": "params.getFromForeach('f', 's', 'step_id')"})~");
+      - job: {id: a, type: noop, params: {"!all<array<string>>": "params.getFromForeach('f', 's', 'step_id')"}})~");
   w.start();
   CHECK(w.step_param("a", "all") == R"(["s","s"])");
 }
@@ -98,10 +99,9 @@ TEST_CASE("steps of loops tell what the engine adds to their params, too") {
 TEST_CASE("an expression that mentions params has those of the workflow as its names") {
   world w;
   w.push(R"~(
-    x: 5
-    y: 1
+    params: {x: 5, y: 1}
     jobs:
-      - job: {id: a, type: noop, "!p<long>": "x = x + 1; params.containsKey('y') ? x : 0"})~");
+      - job: {id: a, type: noop, params: {"!p<long>": "x = x + 1; params.containsKey('y') ? x : 0"}})~");
   w.start();
   CHECK(w.step_param("a", "p") == "6");
 }
@@ -111,7 +111,7 @@ TEST_CASE("a loop that is not complete, or no loop, has no values") {
   w.push(R"~(
     jobs:
       - job: {id: b, type: noop, transition: [a]}
-      - job: {id: a, type: noop, "!all<array<long>>": "params.getFromForeach('b', 's', 'p')"})~");
+      - job: {id: a, type: noop, params: {"!all<array<long>>": "params.getFromForeach('b', 's', 'p')"}})~");
   w.start();
   CHECK(w.attempts("a") == "#1 INTERNALLY_FAILED");
   CHECK(w.step_tells("a", "[b] is no completed foreach step before this step"));
@@ -126,8 +126,8 @@ TEST_CASE("more values than params may have characters are refused without being
       - foreach:
           id: f
           ranges: {i: {from: 0, to: 60}, j: {from: 0, to: 60}}
-          jobs: [job: {id: s, type: noop, "!p<long>": "i"}]
-      - job: {id: a, type: noop, "!all<array<long>>": "params.getFromForeach('f', 's', 'p')"})~");
+          jobs: [job: {id: s, type: noop, params: {"!p<long>": "i"}}]
+      - job: {id: a, type: noop, params: {"!all<array<long>>": "params.getFromForeach('f', 's', 'p')"}})~");
   w.start();
   CHECK(w.attempts("a") == "#1 INTERNALLY_FAILED");
   CHECK(w.step_tells("a", "option params-max-chars"));
@@ -142,8 +142,8 @@ TEST_CASE("values of a restarted loop come from all its runs") {
           id: f
           concurrency: 2
           ranges: {i: {from: 1, to: 4}}
-          jobs: [job: {id: s, type: shell, command: work, "!p<long>": "i * 10"}]
-      - job: {id: a, type: noop, "!all<array<long>>": "params.getFromForeach('f', 's', 'p')"})~");
+          jobs: [job: {id: s, type: shell, command: work, params: {"!p<long>": "i * 10"}}]
+      - job: {id: a, type: noop, params: {"!all<array<long>>": "params.getFromForeach('f', 's', 'p')"}})~");
   w.start();
   w.done("s", w.iteration("f", 1));
   w.kill();
@@ -156,12 +156,12 @@ TEST_CASE("values of a restarted loop come from all its runs") {
 
 TEST_CASE("a value of a step in a subworkflow") {
   world w;
-  w.push("q: none\njobs: [job: {id: k, type: noop, out: \"from ${q}\"}]", {.workflow = "child"});
+  w.push("params: {q: none}\njobs: [job: {id: k, type: noop, params: {out: \"from ${q}\"}}]", {.workflow = "child"});
   w.push(R"~(
     dag: sequential
     jobs:
-      - subworkflow: {id: s, workflow_id: child, q: parent}
-      - job: {id: a, type: noop, "!x": "params.getFromSubworkflow('s', 'k', 'out')"})~");
+      - subworkflow: {id: s, workflow_id: child, params: {q: parent}}
+      - job: {id: a, type: noop, params: {"!x": "params.getFromSubworkflow('s', 'k', 'out')"}})~");
   w.start();
   CHECK(w.step_param("a", "x") == R"("from parent")");
   CHECK(w.run() == "SUCCEEDED");
@@ -174,7 +174,7 @@ TEST_CASE("a subworkflow without such a step or param has no value") {
     dag: sequential
     jobs:
       - subworkflow: {id: s, workflow_id: child}
-      - job: {id: a, type: noop, "!x": "params.getFromSubworkflow('s', 'k', 'out')"})~");
+      - job: {id: a, type: noop, params: {"!x": "params.getFromSubworkflow('s', 'k', 'out')"}})~");
   w.start();
   CHECK(w.attempts("a") == "#1 INTERNALLY_FAILED");
   CHECK(
@@ -189,8 +189,9 @@ TEST_CASE("status and end time of a step that has completed, also in conditions"
       - job:
           id: b
           type: noop
-          "!status": "params.getFromStep('a', 'MAESTRO_STEP_STATUS')"
-          "!ended<long>": "params.getFromStep('a', 'MAESTRO_STEP_END_TIME')"
+          params:
+            "!status": "params.getFromStep('a', 'MAESTRO_STEP_STATUS')"
+            "!ended<long>": "params.getFromStep('a', 'MAESTRO_STEP_END_TIME')"
           transition:
             - IF params.getFromStep('a', 'MAESTRO_STEP_STATUS') == 'SUCCEEDED' THEN c
             - OTHERWISE d
@@ -210,7 +211,7 @@ TEST_CASE("the status of a step that a restarted run does not repeat") {
     jobs:
       - job: {id: a, type: noop}
       - job: {id: b, type: shell, command: work}
-      - job: {id: c, type: noop, "!status": "params.getFromStep('a', 'MAESTRO_STEP_STATUS')"})~");
+      - job: {id: c, type: noop, params: {"!status": "params.getFromStep('a', 'MAESTRO_STEP_STATUS')"}})~");
   w.start();
   w.kill();
   w.restart();
@@ -220,7 +221,7 @@ TEST_CASE("the status of a step that a restarted run does not repeat") {
 
 TEST_CASE("a stop ends a step that waits for values") {
   world w;
-  w.push(loop_and_question(3, R"("!p<long>": "i")"));
+  w.push(loop_and_question(3, R"(params: {"!p<long>": "i"})"));
   w.hold_back = [](const entity_id&, const message& x) { return x.is<values_told>(); };
   w.start();
   CHECK(w.attempts("a") == "#1 EVALUATING_PARAMS");
@@ -233,8 +234,8 @@ TEST_CASE("a question about a step that does not exist fails at once") {
   world w;
   w.push(R"~(
     jobs:
-      - job: {id: a, type: noop, "!x": "params.getFromSubworkflow('typo', 'k', 'p')"}
-      - job: {id: b, type: noop, "!x<array<long>>": "params.getFromForeach('typo', 'k', 'p')"})~");
+      - job: {id: a, type: noop, params: {"!x": "params.getFromSubworkflow('typo', 'k', 'p')"}}
+      - job: {id: b, type: noop, params: {"!x<array<long>>": "params.getFromForeach('typo', 'k', 'p')"}})~");
   w.start();
   CHECK(w.step_tells("a", "[typo]"));
   CHECK(w.step_tells("b", "[typo]"));
@@ -244,12 +245,13 @@ TEST_CASE("a question about a step that does not exist fails at once") {
 TEST_CASE("params of the workflow find each other in params") {
   world w;
   w.push(R"~(
-    "!sum": "params['my-n'] + params.get('m') + params.k"
-    "!lacks": "params.containsKey('nope') || params.containsKey('lacks') ? 'no' : 'yes'"
-    my-n: 5
-    m: 2
-    k: 1
-    jobs: [job: {id: a, type: noop, seen: "$sum $lacks"}])~");
+    params:
+      "!sum": "params['my-n'] + params.get('m') + params.k"
+      "!lacks": "params.containsKey('nope') || params.containsKey('lacks') ? 'no' : 'yes'"
+      my-n: 5
+      m: 2
+      k: 1
+    jobs: [job: {id: a, type: noop, params: {seen: "$sum $lacks"}}])~");
   w.start();
   CHECK(w.step_param("a", "seen") == R"("8 yes")");
 }

@@ -65,7 +65,8 @@ void delete_everything(world& w) {
 
 /// The region and the start of the interval of each run, after a resume with another schedule.
 std::string resume_with_schedule(const std::string& schedule) {
-  const auto job = one_job("seen: '${region} ${DATA_INTERVAL_START}'") + "region: none\n";
+  const auto job = one_job("params: {seen: '${region} ${DATA_INTERVAL_START}'}")
+                   + "params: {region: none}\n";
   world w{false};
   w.push(job
          + "schedule: [{cron: 0 6 * * *, params: {region: north}},"
@@ -174,8 +175,9 @@ TEST_CASE("a resumed backfill gets the corrected params of a trigger") {
 
 TEST_CASE("after triggers are reordered, a resume drops only the time that another run served") {
   const auto with_regions = [](const std::string& first, const std::string& second) {
-    return one_job("seen: $region") + "region: none\nschedule: [{cron: 0 8 * * *, params: {region: "
-           + first + "}}, {cron: 0 8 * * *, params: {region: " + second + "}}]";
+    return one_job("params: {seen: $region}")
+           + "params: {region: none}\nschedule: [{cron: 0 8 * * *, params: {region: " + first
+           + "}}, {cron: 0 8 * * *, params: {region: " + second + "}}]";
   };
   world w{false};
   w.push(with_regions("north", "south"));
@@ -236,7 +238,8 @@ TEST_CASE("a backfill keeps its results after retention has removed the runs") {
 
 TEST_CASE("in strict order a time whose params fail blocks the later times only") {
   world w;
-  w.push(one_job() + "run_strategy: strict_sequential\n'!x<long>': 1 / (RUN_TS - 1672704000000)");
+  w.push(one_job()
+         + "run_strategy: strict_sequential\nparams: {'!x<long>': 1 / (RUN_TS - 1672704000000)}");
   apply(w, january(w, 4));
   w.done("a", {1});
   w.done("a", {2});

@@ -1,6 +1,5 @@
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/engine/messages/blob_reasons.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/state/blob.hpp"
 #include "test/scenario/support/world.hpp"
@@ -30,8 +29,8 @@ void upload_bundle(world& w, int number) {
 }
 
 std::string using_bundle(int number) {
-  return "jobs: [job: {id: a, type: shell, job_params: {script: x, bundle: 'blob:sha256:"
-         + digest_of(number) + "'}}]";
+  return "jobs: [job: {id: a, type: shell, script: x, bundle: 'blob:sha256:" + digest_of(number)
+         + "'}]";
 }
 
 void push_bundle(world& w, int number, bool is_active = true) {
@@ -57,7 +56,7 @@ blob_totals totals_of(world& w, const model::blob_scope& scope) {
 }
 
 void push_with_file_param(world& w) {
-  const auto request = dsl::read_workflow(R"(tutti: 1
+  const auto request = dsl::read_workflow(R"(tutti: 2
 workflow: {id: wf, owner: ana, run_strategy: parallel, params: {data: ''},
   param_schema: {data: {format: file}}, jobs: [job: {id: a, type: shell, script: x}]})");
   REQUIRE(request);
@@ -234,20 +233,13 @@ TEST_CASE("the logs of members expire by age, before their instance") {
   CHECK(model::decode<blob_usage>(usage.value())->member_log_bytes == 100);
 }
 
-TEST_CASE("checksums and objects above 5 GiB wait for the upgrade of all members") {
-  for (const auto protocol : {protocol_6 - 1, protocol_6}) {
-    world w;
-    w.protocol = [protocol] { return protocol; };
-    w.push("jobs: [job: {id: a, type: noop}]");
-    w.start();
-    const model::blob_scope scope{"wf", 1};
-    const auto ledger = blob_owner(scope, w.options().shards);
-    CHECK(
-      w.ask(ledger, record_blob_object{scope, {}, model::protocol_5_blob_max_bytes + 1}).has_value()
-      == (protocol == protocol_6));
-    REQUIRE(w.ask(ledger, record_blob_object{scope, digest_of(1), 10, "sum"}));
-    const auto row = w.reader().of(ledger).get(blob_manifest_key(scope, digest_of(1))).value();
-    CHECK(model::decode<blob_manifest>(row.value())->checksum
-          == (protocol == protocol_6 ? "sum" : ""));
-  }
+TEST_CASE("the manifest of an object has its checksum") {
+  world w;
+  w.push("jobs: [job: {id: a, type: noop}]");
+  w.start();
+  const model::blob_scope scope{"wf", 1};
+  const auto ledger = blob_owner(scope, w.options().shards);
+  REQUIRE(w.ask(ledger, record_blob_object{scope, digest_of(1), 10, "sum"}));
+  const auto row = w.reader().of(ledger).get(blob_manifest_key(scope, digest_of(1))).value();
+  CHECK(model::decode<blob_manifest>(row.value())->checksum == "sum");
 }

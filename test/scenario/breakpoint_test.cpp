@@ -108,7 +108,7 @@ TEST_CASE("a breakpoint inside loops holds the step in each iteration") {
                 id: w
                 condition: n < 1
                 loop_params: {n: 0}
-                jobs: [job: {id: s, type: noop, n: 1}])");
+                jobs: [job: {id: s, type: noop, params: {n: 1}}])");
   CHECK(w.add_breakpoint("s") == "added");
   w.start();
   CHECK(w.held("s") == "1 s#1, 1 s#1");

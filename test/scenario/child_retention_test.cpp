@@ -11,13 +11,13 @@ const run_at first_child{1, 0, "child"};
 
 /// Leaves instance 1 of `wf` running, after its child has succeeded.
 void start_parent(world& w, const std::string& keys = {}) {
-  w.push(one_noop("v: 7") + "\nretention: {max_age: 10s}", {.workflow = "child"});
+  w.push(one_noop("params: {v: 7}") + "\nretention: {max_age: 10s}", {.workflow = "child"});
   w.push(keys + R"~(
 dag: sequential
 jobs:
   - subworkflow: {id: s, workflow_id: child}
   - job: {id: slow, type: shell, command: work}
-  - job: {id: use, type: noop, "!x<long>": "params.getFromSubworkflow('s', 'a', 'v')"})~");
+  - job: {id: use, type: noop, params: {"!x<long>": "params.getFromSubworkflow('s', 'a', 'v')"}})~");
   w.start();
 }
 

@@ -7,7 +7,7 @@ using namespace tutti::scenario;
 namespace {
 
 std::string reading_job(const std::string& type, const std::string& call) {
-  return "{job: {id: a, type: noop, '!v<" + type + ">': \"params." + call + "\"}}";
+  return "{job: {id: a, type: noop, params: {'!v<" + type + ">': \"params." + call + "\"}}}";
 }
 
 std::string sequential_jobs(const std::string& jobs) {
@@ -34,8 +34,8 @@ constexpr auto query_keys = "sql: {connection: c, query: q, result: row}";
 TEST_CASE("a default stands in only for an output that a completed step lacks") {
   world w;
   w.push(sequential_jobs(R"~({job: {id: s, type: shell, command: x}},
-    {job: {id: a, type: noop, '!v': "params.getFromStepOrDefault('s', 'x', 'none')",
-                              '!u': "params.getFromStepOrDefault('s', 'y', 'none')"}})~"));
+    {job: {id: a, type: noop, params: {'!v': "params.getFromStepOrDefault('s', 'x', 'none')",
+                                       '!u': "params.getFromStepOrDefault('s', 'y', 'none')"}}})~"));
   w.start();
   w.done("s", {}, R"({"x": "here"})");
   CHECK(w.step_param("a", "v") == R"("here")");
@@ -47,7 +47,8 @@ TEST_CASE("a default does not hide a misspelled step") {
   w.push(sequential_jobs("{job: {id: s, type: noop}}, "
                          + reading_job("string", "getFromStepOrDefault('t','x','')")));
   w.start();
-  CHECK(w.run() == "FAILED");
+  CHECK(w.steps() == "a#1 INTERNALLY_FAILED, s#1 SUCCEEDED");
+  CHECK(w.step_tells("a", "[t]"));
 }
 
 TEST_CASE("a default takes the place and the type of the missing values of a loop") {
@@ -70,7 +71,8 @@ TEST_CASE("a default does not hide a misspelled step of a loop") {
   world w;
   finish_loop(w, command_keys,
               reading_job("array<string>", "getFromForeachOrDefault('f', 't', 'x', 'no')"), {"{}"});
-  CHECK(w.run() == "FAILED");
+  CHECK(w.attempts("a") == "#1 INTERNALLY_FAILED");
+  CHECK(w.step_tells("a", "[t]"));
 }
 
 TEST_CASE("a default of another type than the values of a loop fails the step") {
@@ -99,11 +101,11 @@ TEST_CASE("a NULL of a query in a loop takes a default") {
 
 TEST_CASE("a default stands in for an output of a subworkflow, but not for its step") {
   world w;
-  w.push("\n    jobs: [job: {id: s, type: noop, x: here}]", {.workflow = "child"});
+  w.push("\n    jobs: [job: {id: s, type: noop, params: {x: here}}]", {.workflow = "child"});
   w.push(sequential_jobs(R"~({subworkflow: {id: c, workflow_id: child}},
-    {job: {id: a, type: noop, '!v': "params.getFromSubworkflowOrDefault('c', 's', 'x', 'none')",
-                              '!u': "params.getFromSubworkflowOrDefault('c', 's', 'y', 'none')"}},
-    {job: {id: b, type: noop, '!v': "params.getFromSubworkflowOrDefault('c', 't', 'x', '')"}})~"));
+    {job: {id: a, type: noop, params: {'!v': "params.getFromSubworkflowOrDefault('c', 's', 'x', 'none')",
+                                       '!u': "params.getFromSubworkflowOrDefault('c', 's', 'y', 'none')"}}},
+    {job: {id: b, type: noop, params: {'!v': "params.getFromSubworkflowOrDefault('c', 't', 'x', '')"}}})~"));
   w.start();
   CHECK(w.step_param("a", "v") == R"("here")");
   CHECK(w.step_param("a", "u") == R"("none")");

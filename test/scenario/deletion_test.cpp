@@ -15,7 +15,7 @@ jobs:
       id: f
       loop_params: {i: [1, 2]}
       jobs:
-        - job: {id: a, type: NoOp, x: 1}
+        - job: {id: a, type: NoOp, params: {x: 1}}
 )";
 
 std::string remove(world& w, const std::string& id = "wf") {
@@ -173,13 +173,13 @@ TEST_CASE("the folders of the processes of deleted steps go too") {
 
 TEST_CASE("a step that asks for a value of a deleted child fails") {
   world w;
-  push_other(w, one_noop("v: 1"));
+  push_other(w, one_noop("params: {v: 1}"));
   w.push(R"~(
     dag: sequential
     jobs:
       - subworkflow: {id: s, workflow_id: wf2}
       - job: {id: slow, type: shell, command: work}
-      - job: {id: use, type: noop, "!x": "params.getFromSubworkflow('s', 'a', 'v')"})~");
+      - job: {id: use, type: noop, params: {"!x": "params.getFromSubworkflow('s', 'a', 'v')"}})~");
   w.start();
   // Where memory is kept, this keeps the child there while its rows go.
   CHECK(w.ask(instance_entity("wf2", 1, 1), await_end{}));

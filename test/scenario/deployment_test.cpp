@@ -26,11 +26,11 @@ std::string digest_of(const std::string& bytes) {
   return md5_hex(bytes) + md5_hex(bytes);
 }
 
-project_object file(const std::string& id, const std::string& keys = "n: 1",
+project_object file(const std::string& id, const std::string& keys = "params: {n: 1}",
                     const std::string& job = "job: {id: a, type: noop}") {
   push_definition push;
-  push.request = dsl::read_workflow("workflow: {id: " + id + ", owner: 'project:p', " + keys
-                                    + ", jobs: [" + job + "]}")
+  push.request = dsl::read_workflow("tutti: 2\nworkflow: {id: " + id + ", owner: 'project:p', "
+                                    + keys + ", jobs: [" + job + "]}")
                    .value();
   push.deployed.emplace().mark.project = "p";
   for (const auto& digest : bundles_of(push.request.workflow))
@@ -39,9 +39,9 @@ project_object file(const std::string& id, const std::string& keys = "n: 1",
 }
 
 project_object file_with_code(const std::string& id, const std::string& code) {
-  return file(id, "n: 1",
-              "job: {id: a, type: shell, job_params: {script: x, bundle: 'blob:sha256:"
-                + digest_of(code) + "'}}");
+  return file(id, "params: {n: 1}",
+              "job: {id: a, type: shell, script: x, bundle: 'blob:sha256:" + digest_of(code)
+                + "'}");
 }
 
 project_object removed(const std::string& id) {
@@ -52,7 +52,6 @@ class deployment_world : public world {
 public:
   const deployment_target target{"p"};
   const entity_id project = deployments_entity("p");
-  bool pins_runs = false;
   queue_action queued = queue_action::keep;
 
   std::string upload(const std::string& bytes) {
@@ -77,9 +76,8 @@ public:
                              objects)
           .value()
           .oldest_deployment;
-    const auto batches = deployment_batches(objects,
-                                            {target, pins_runs ? entry.number : 0, reader().shards,
-                                             "ci", now, pins_runs, oldest, queued})
+    const auto batches = deployment_batches(objects, {target, entry.number, reader().shards, "ci",
+                                                      now, true, oldest, queued})
                            .value();
     for (const auto& batch : batches)
       entry.batches.push_back(upload(model::encode(batch)));
@@ -109,7 +107,7 @@ public:
   }
 };
 
-project_object waiting_parent(const std::string& keys = "n: 1") {
+project_object waiting_parent(const std::string& keys = "params: {n: 1}") {
   return file(
     "p.parent", "dag: sequential, " + keys,
     "job: {id: a, type: shell, command: x}, subworkflow: {id: call, workflow_id: p.child}");
@@ -117,8 +115,6 @@ project_object waiting_parent(const std::string& keys = "n: 1") {
 
 class pinning_world : public deployment_world {
 public:
-  pinning_world() { pins_runs = true; }
-
   /// Lets a parent continue, and returns the version that it calls.
   std::int64_t called_version(std::int64_t instance) {
     done("a", {instance, 0, "p.parent"});
@@ -140,25 +136,27 @@ TEST_CASE("a deployment of more workflows than one batch has creates one version
   for (std::size_t i = 0; i < files.size(); ++i)
     files[i] = file("p.w" + std::to_string(i));
   const auto request = w.prepare(files);
-  CHECK(request.planned.batches.size() == 2);
+  // Each deployment also has a batch that opens it, and one that completes it.
+  CHECK(request.planned.batches.size() == 2 + 2);
   w.complete(request);
   w.complete(request);
   CHECK(std::ranges::all_of(files, [&](const auto& one) {
     return w.stored(one.name).active_version == 1;
   }));
-  CHECK(w.prepare(files).planned.batches.empty());
+  CHECK(w.prepare(files).planned.batches.size() == 2);
 }
 
 TEST_CASE("a deployment is rejected while another is applied, and after it") {
   deployment_world w;
   const auto first = w.prepare({file("p.a")});
   const auto second = w.prepare({file("p.b")});
-  w.hold_back = [](const entity_id&, const message& what) { return what.is<object_deployed>(); };
+  w.hold_back = [](const entity_id& to, const message&) { return to.workflow_id == "p.a"; };
   REQUIRE(w.ask(w.project, first));
   CHECK(w.ask(w.project, second).error().reason == error_reason::deployment_in_progress);
   CHECK_FALSE(w.ask(w.project, forget_deployments{}));
   w.hold_back = {};
   w.post(w.project, make_message(object_deployed{.failure = "no space"}));
+  w.settle();
   CHECK(w.ask(w.project, second).error().reason == error_reason::state_changed);
   CHECK(w.latest().failures.size() == 1);
   CHECK(w.stored("p.b").latest_version == 0);
@@ -181,53 +179,26 @@ TEST_CASE("a deployment whose uploads have expired changes nothing") {
 TEST_CASE("a deactivation between the plan and its commit outlasts the deployment") {
   deployment_world w;
   w.deploy({file("p.a"), file("p.b")});
-  const auto request = w.prepare({file("p.a", "n: 2"), file("p.b", "n: 2")});
+  const auto request = w.prepare({file("p.a", "params: {n: 2}"), file("p.b", "params: {n: 2}")});
   w.deactivate("p.a");
   w.complete(request);
   CHECK(w.stored("p.a").latest_version == 2);
   CHECK(w.stored("p.a").active_version == 0);
   w.deploy({removed("p.a"), removed("p.b")});
   CHECK(w.stored("p.b").active_version == 0);
-  w.deploy({file("p.a", "n: 2"), file("p.b", "n: 2")});
+  w.deploy({file("p.a", "params: {n: 2}"), file("p.b", "params: {n: 2}")});
   CHECK(w.stored("p.a").active_version == 0);
   CHECK(w.stored("p.b").active_version == 3);
 }
 
 TEST_CASE("runs that start after the plan do not keep a deployment from changing the strategy") {
   deployment_world w;
-  w.deploy(
-    {file("p.a", "run_strategy: parallel", "job: {id: a, type: shell, job_params: {script: x}}")});
+  w.deploy({file("p.a", "run_strategy: parallel", "job: {id: a, type: shell, script: x}")});
   const auto request = w.prepare({file("p.a", "run_strategy: first_only")});
   w.start("p.a");
   w.start("p.a");
   w.complete(request);
   CHECK(w.stored("p.a").active_version == 2);
-}
-
-TEST_CASE("a pin names the deployed version although a push came after the plan") {
-  deployment_world w;
-  const auto parent = [](const std::string& keys) {
-    auto object = file("p.parent", keys, "subworkflow: {id: call, workflow_id: p.child}");
-    object.pins.set("call", "p.child");
-    return object;
-  };
-  const auto pinned_by = [&](std::int64_t version) {
-    const auto row = views::read_version(w.reader(), "p.parent", version).value();
-    return *row.value()
-              .workflow.steps.at(0)
-              .params->find("subworkflow_version")
-              ->literal->as<std::string>();
-  };
-  const auto request = w.prepare({file("p.child"), parent("n: 1")});
-  auto by_hand = std::get<packed_push>(file("p.child", "n: 9").definition).unpack().value();
-  by_hand.deployed.reset();
-  REQUIRE(w.ask(workflow_entity("p.child"), by_hand));
-  w.complete(request);
-  CHECK(pinned_by(1) == "2");
-  w.deploy({file("p.child"), parent("n: 2")});
-  CHECK(pinned_by(2) == "2");
-  w.deploy({file("p.child", "n: 2"), parent("n: 2")});
-  CHECK(pinned_by(3) == "3");
 }
 
 TEST_CASE("a project keeps a bundle while its history has it") {
@@ -310,7 +281,7 @@ TEST_CASE("the limit of sources rejects a plan, but not an accepted deployment")
 
 TEST_CASE("a run calls the child of its deployment, although that was changed and retired") {
   pinning_world w;
-  for (const auto* keys : {"n: 1", "n: 2"}) {
+  for (const auto* keys : {"params: {n: 1}", "params: {n: 2}"}) {
     w.deploy({waiting_parent(), file("p.child", keys)});
     w.start("p.parent");
   }
@@ -325,8 +296,8 @@ TEST_CASE("a run calls the child of its deployment, although that was changed an
 TEST_CASE("a start of a replaced version belongs to the last deployment that had it") {
   pinning_world w;
   w.deploy({waiting_parent(), file("p.child")});
-  w.deploy({waiting_parent(), file("p.child", "n: 2")});
-  w.deploy({waiting_parent("n: 3"), file("p.child", "n: 3")});
+  w.deploy({waiting_parent(), file("p.child", "params: {n: 2}")});
+  w.deploy({waiting_parent("params: {n: 3}"), file("p.child", "params: {n: 3}")});
   w.start_version("1");
   CHECK(w.called_version(1) == 2);
   REQUIRE(
@@ -340,7 +311,7 @@ TEST_CASE("a restart keeps its deployment unless it names a version") {
   w.deploy({waiting_parent(), file("p.child")});
   w.start("p.parent");
   w.stop({1, 0, "p.parent"});
-  w.deploy({waiting_parent(), file("p.child", "n: 2")});
+  w.deploy({waiting_parent(), file("p.child", "params: {n: 2}")});
   REQUIRE(w.restart(run_policy::restart_from_beginning, {1, 0, "p.parent"}) == "CREATED");
   CHECK(w.called_version(1) == 1);
   restart_instance order;
@@ -353,10 +324,10 @@ TEST_CASE("a restart keeps its deployment unless it names a version") {
 
 TEST_CASE("a call waits until its deployment is complete") {
   pinning_world w;
-  const auto files = [](const std::string& keys) {
-    return std::vector{file("p.parent", "callee: p.child, " + keys,
+  const auto files = [](const std::string& params) {
+    return std::vector{file("p.parent", "params: {callee: p.child, " + params + "}",
                             "subworkflow: {id: a, workflow_id: '${callee}'}"),
-                       file("p.child", keys)};
+                       file("p.child", "params: {" + params + "}")};
   };
   w.deploy(files("n: 1"));
   std::vector<message_ptr> held;
@@ -390,12 +361,12 @@ TEST_CASE("the bundle of a child outlives the history while a run may call it") 
 
 TEST_CASE("a moved run equals a new run, in a queue of several slices") {
   pinning_world w;
-  const std::string job = "job: {id: a, type: noop, seen: '${n}'}";
-  w.deploy({file("wf", "n: bad", job + ", job: {id: b, type: noop}")});
+  const std::string job = "job: {id: a, type: noop, params: {seen: '${n}'}}";
+  w.deploy({file("wf", "params: {n: bad}", job + ", job: {id: b, type: noop}")});
   REQUIRE(w.ask(workflow_entity("wf"), pause_workflow{true, "ana"}));
   w.starts(102);
   w.queued = queue_action::move;
-  w.deploy({file("wf", "n: good", job)});
+  w.deploy({file("wf", "params: {n: good}", job)});
   w.start();
   REQUIRE(w.ask(workflow_entity("wf"), pause_workflow{false, "ana"}));
   for (const auto instance : {1, 102, 103}) {
@@ -407,7 +378,7 @@ TEST_CASE("a moved run equals a new run, in a queue of several slices") {
 
 TEST_CASE("a rollback stops only the queued runs that would reach a replaced definition") {
   pinning_world w;
-  for (const auto* keys : {"n: good", "n: bad"}) {
+  for (const auto* keys : {"params: {n: good}", "params: {n: bad}"}) {
     w.deploy({waiting_parent(), file("p.child", keys), file("wf")});
     for (const auto* id : {"p.parent", "wf"}) {
       REQUIRE(w.ask(workflow_entity(id), pause_workflow{true, "ana"}));
@@ -415,7 +386,7 @@ TEST_CASE("a rollback stops only the queued runs that would reach a replaced def
     }
   }
   w.queued = queue_action::stop;
-  w.deploy({waiting_parent(), file("p.child", "n: good"), file("wf")});
+  w.deploy({waiting_parent(), file("p.child", "params: {n: good}"), file("wf")});
   CHECK(w.run({1, 0, "p.parent"}) == "CREATED");
   CHECK(w.run({2, 0, "p.parent"}) == "STOPPED");
   CHECK(w.runs(2) == "CREATED CREATED");

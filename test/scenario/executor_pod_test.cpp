@@ -3,6 +3,7 @@
 #include "runtime/engine/rules/job/run_as.hpp"
 #include "runtime/views/why.hpp"
 #include "test/scenario/support/world.hpp"
+#include "test/scenario/support/yaml_format.hpp"
 
 #include <boost/json.hpp>
 
@@ -32,12 +33,6 @@ public:
   void start_job(const std::string& keys
                  = "type: shell, command: work, kubernetes: {image: trainer}") {
     push("jobs: [job: {id: a, retry: {errors: 0, platform: 1, backoff: 1s}, " + keys + "}]\n");
-    start();
-  }
-
-  void start_strict_job(const std::string& keys) {
-    push("jobs: [job: {id: a, retry: {errors: 0, platform: 1, backoff: 1s}, " + keys + "}]\n",
-         {.is_strict = true});
     start();
   }
 
@@ -339,6 +334,7 @@ TEST_CASE("a stopped job keeps its pod until it has ended, and another pod cance
 }
 
 TEST_CASE("a shell step of Maestro's format keeps its param on a server without executor pods") {
+  const maestro_format format;
   pod_world w;
   w.options().kubernetes_pod_rules.reset();
   w.start_job("type: shell, command: deploy, kubernetes: {image: web, namespace: prod}");
@@ -398,6 +394,7 @@ TEST_CASE("a step that requires a pod never runs on a node that cannot create it
 }
 
 TEST_CASE("a param named kubernetes without an image leaves a shell step on its node") {
+  const maestro_format format;
   pod_world w;
   w.start_job("type: shell, command: work, kubernetes: {context: staging}");
   CHECK(w.pods.empty());
@@ -439,7 +436,7 @@ TEST_CASE("a rescheduled step has no pod while it waits, and a new one for its n
 TEST_CASE("the resources of a step become the limits of its pod") {
   for (const std::string work : {"type: shell, command: work", "jar: {path: /app.jar}"}) {
     pod_world pods;
-    pods.start_strict_job(
+    pods.start_job(
       work + ", job_resources: {cpus: 2.5, memory_mb: 512, gpus: 1}, kubernetes: {image: a}");
     const auto container = pods.manifest().at_pointer("/spec/containers/0");
     CHECK(boost::json::serialize(container.at("resources"))
@@ -451,7 +448,7 @@ TEST_CASE("the resources of a step become the limits of its pod") {
 
 TEST_CASE("the executor in a pod counts no resources") {
   pod_world pods;
-  pods.start_strict_job(
+  pods.start_job(
     "type: shell, command: work, job_resources: {cpus: 2, gpus: 1}, kubernetes: {image: a}");
   pods.run_job();
   REQUIRE(pods.launches.size() == 1);
@@ -461,7 +458,7 @@ TEST_CASE("the executor in a pod counts no resources") {
 
 TEST_CASE("a limit of a pod cannot be set twice") {
   pod_world pods;
-  pods.start_strict_job(
+  pods.start_job(
     "type: shell, command: work, job_resources: {gpus: 1}, kubernetes: {image: a, gpu: '2'}");
   CHECK(pods.reason().find("job_resources and kubernetes.gpu set the same limit")
         != std::string::npos);

@@ -10,7 +10,7 @@ namespace {
 /// Adds the jobs `on_failure` and `on_success`.
 void push_with_hooks(world& w, const std::string& keys) {
   auto request = definition(keys);
-  auto hook = definition(one_job("said: $run_message")).workflow.steps.front();
+  auto hook = definition(one_job("params: {said: $run_message}")).workflow.steps.front();
   for (auto when : {model::run_result::failure, model::run_result::success}) {
     hook.id = std::string{when == model::run_result::failure ? "on_failure" : "on_success"};
     hook.runs_on = when;
@@ -139,12 +139,12 @@ TEST_CASE("no iteration begins once the share of failures is reached; timeouts c
 
 TEST_CASE("failed iterations are left out of all arrays that a step takes from the loop") {
   world w;
-  w.push(
-    jobs_in_a_row(loop_over("10, 20, 30", "job: {id: p, type: noop}, "
-                                            + job_named("s", "n: 0, failure_mode: IGNORE_FAILURE"))
-                  + job_named("b", R"~("!is<array<long>>": "params.getFromForeach('f', 'p', 'i')",
+  w.push(jobs_in_a_row(
+    loop_over("10, 20, 30", "job: {id: p, type: noop}, "
+                              + job_named("s", "params: {n: 0}, failure_mode: IGNORE_FAILURE"))
+    + job_named("b", R"~(params: {"!is<array<long>>": "params.getFromForeach('f', 'p', 'i')",
       "!ns<array<long>>": "params.getFromForeach('f', 's', 'n')",
-      "!at<array<long>>": "params.getFromForeach('f', 's', 'loop_index')")~")));
+      "!at<array<long>>": "params.getFromForeach('f', 's', 'loop_index')"})~")));
   w.start();
   end_iterations_as(w, "+-+");
   CHECK(w.step_param("b", "is") == "[10,30]");
@@ -162,7 +162,7 @@ TEST_CASE("a loop goes on from its last attempt that began, although a skipped o
           id: l
           loop_params: {page: 1}
           condition: page < 3
-          jobs: [job: {id: a, type: shell, command: work, "!page<long>": page + 1}])");
+          jobs: [job: {id: a, type: shell, command: work, params: {"!page<long>": page + 1}}])");
   w.start();
   const std::string id{w.artifact("l", "maestro_while").at("loop_workflow_id").as_string()};
   w.kill();
@@ -182,10 +182,10 @@ TEST_CASE("a loop goes on from its last attempt that began, although a skipped o
 
 TEST_CASE("a restart keeps its version unless it names one") {
   world w;
-  w.push(jobs_in_a_row(job_named("a") + job_named("b", "text: typo")));
+  w.push(jobs_in_a_row(job_named("a") + job_named("b", "params: {text: typo}")));
   w.start();
   w.done("a", {}, R"({"n": 7})");
-  w.push(jobs_in_a_row(job_named("a") + job_named("b", "text: '${n@a}'")));
+  w.push(jobs_in_a_row(job_named("a") + job_named("b", "params: {text: '${n@a}'}")));
   CHECK(restart_in_version(w) == "400");
   w.kill();
   w.restart();
@@ -193,7 +193,7 @@ TEST_CASE("a restart keeps its version unless it names one") {
   w.kill();
   CHECK(restart_in_version(w, "9") == "404");
   CHECK(restart_in_version(w) == "CREATED");
-  CHECK(w.step_param("b", "text") == "\"7\"");
+  CHECK(w.step_param("b", "text") == "7");
   w.done("b");
   CHECK(w.aggregate() == "a 1 SUCCEEDED, b 3 SUCCEEDED");
   CHECK(w.view().at("workflow_version_id") == 2);
@@ -238,9 +238,9 @@ TEST_CASE("a new transition from a kept step is evaluated with the outputs of th
 TEST_CASE("a new version renews changed params and those made of them, and keeps given ones") {
   world w;
   const auto push_with = [&](const std::string& text) {
-    w.push(jobs_in_a_row(job_named("a", "seen: $path $who, lot: $dice"),
-                         "bucket: " + text + "\n    who: " + text
-                           + "\n    path: $bucket/x\n    '!dice<double>': Math.random()"));
+    w.push(jobs_in_a_row(job_named("a", "params: {seen: $path $who, lot: $dice}"),
+                         "params: {bucket: " + text + ", who: " + text
+                           + ", path: $bucket/x, '!dice<double>': Math.random()}"));
   };
   push_with("old");
   w.start();
@@ -340,9 +340,9 @@ TEST_CASE("a restart that names a version brings the mended subworkflow along") 
 
 TEST_CASE("a dollar in a value survives a loop, a subworkflow and a restart") {
   world w;
-  w.push(one_job("seen: $secret"), {.workflow = "child"});
+  w.push(one_job("params: {seen: $secret}"), {.workflow = "child"});
   w.push(jobs_in_a_row(loop_over("1", "subworkflow: {id: s, workflow_id: child}"),
-                       "secret: pa$$word $$$$x $$owner"));
+                       "params: {secret: pa$$word $$$$x $$owner}"));
   w.start();
   for (auto run : {1, 2, 3}) {
     CHECK(w.step_param("a", "seen", {1, run, "child"}) == "\"pa$word $$x $owner\"");

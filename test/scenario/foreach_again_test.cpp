@@ -25,7 +25,7 @@ std::string loop_of(int n, const std::string& more = "") {
           jobs:
             - job: {id: r, type: noop, transition: [s]}
             - job: {id: s, type: shell, command: work}
-      - job: {id: after, type: noop, all: "${params.getFromForeach('f', 's', 'out');}"})";
+      - job: {id: after, type: noop, params: {all: "${params.getFromForeach('f', 's', 'out');}"}})";
 }
 
 /// Fails for good, whatever the default policy of retries.

@@ -16,7 +16,7 @@ TEST_CASE("E1: a loop runs one instance of its body per element") {
       - foreach:
           id: f
           loop_params: {i: [1, 2, 3]}
-          jobs: [job: {id: s, type: noop, seen: "${loop_index} ${i}"}])");
+          jobs: [job: {id: s, type: noop, params: {seen: "${loop_index} ${i}"}}])");
   w.start();
   CHECK(w.steps() == "f#1 SUCCEEDED");
   CHECK(w.run() == "SUCCEEDED");
@@ -67,7 +67,7 @@ TEST_CASE("E2: of several loop parameters the first one varies fastest") {
       - foreach:
           id: f
           loop_params: {i: [1, 2], j: [a, b]}
-          jobs: [job: {id: s, type: noop, seen: "${i}${j}"}])");
+          jobs: [job: {id: s, type: noop, params: {seen: "${i}${j}"}}])");
   w.start();
   std::string seen;
   for (std::int64_t k = 1; k <= 4; ++k)
@@ -192,7 +192,7 @@ TEST_CASE("E20: inner loops of one definition differ by iteration and share thei
                 id: inner
                 loop_params: {j: [1, 2]}
                 jobs:
-                  - job: {id: s, type: noop, seen: "${i}${j}", transition: [t]}
+                  - job: {id: s, type: noop, params: {seen: "${i}${j}"}, transition: [t]}
                   - job: {id: t, type: noop})");
   w.start();
   CHECK(w.run() == "SUCCEEDED");

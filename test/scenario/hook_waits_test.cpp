@@ -12,8 +12,8 @@ constexpr auto hooked_job = "job: {id: a, type: shell, command: work, retry: {er
 std::string with_hook(const std::string& keys, const std::string& hook_keys = {},
                       const std::string& job = hooked_job) {
   return "\n    " + keys
-         + "\n    on_failure: {job: {type: shell, command: page, said: $run_message, " + hook_keys
-         + "}}\n    jobs: [" + job + "]";
+         + "\n    on_failure: {job: {type: shell, command: page, params: {said: $run_message}, "
+         + hook_keys + "}}\n    jobs: [" + job + "]";
 }
 
 } // namespace
@@ -93,7 +93,7 @@ TEST_CASE("a message hook retries status 429, and no other client error") {
 TEST_CASE("a message is sent although a reference in it has no value") {
   world w;
   w.push(std::string{R"(
-    table: orders
+    params: {table: orders}
     on_failure:
       - {chat: "http://chat.example/1", message: "$$5 $$$table: ${rows@a} rows, $run_status"}
       - {webhook: "http://chat.example/2", message: "${rows@a} rows"}

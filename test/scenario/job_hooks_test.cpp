@@ -9,7 +9,7 @@ namespace {
 std::string hooked_pair(const std::string& keys = "retry: {errors: 0}") {
   std::string hooks;
   for (const std::string key : {"on_success", "on_failure", "on_stop", "on_exit"})
-    hooks += key + ": {job: {type: shell, command: page, said: $run_status}}, ";
+    hooks += key + ": {job: {type: shell, command: page, params: {said: $run_status}}}, ";
   return "\n    jobs: [job: {id: a, type: shell, command: work, " + hooks + keys
          + "}, job: {id: b, type: shell, command: work}]";
 }

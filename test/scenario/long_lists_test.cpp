@@ -1,4 +1,3 @@
-#include "runtime/engine/messages/protocol.hpp"
 #include "test/scenario/support/world.hpp"
 
 #include <boost/json.hpp>
@@ -67,7 +66,7 @@ public:
           job: {{id: s, type: shell, script: work, retry: {{errors: 0}}, params: {{seen: '${{item}}'}}}}]}}
       - job: {{id: after, type: noop, params: {{'!all': "Util.toJson(params.getFromForeach('f', 's', 'item'))"}}}})yaml",
                      declared, lists),
-         {.step_concurrency = 70, .is_strict = true});
+         {.step_concurrency = 70});
     start();
   }
 
@@ -107,11 +106,10 @@ std::string random_json_item(std::uint64_t kind, std::mt19937_64& random) {
 }
 
 /// What users see of a loop with failures, a restart of one iteration, and a restart with a list
-/// that has changed. Under protocol 5, every part gets the whole list.
-json_items loop_history(std::uint64_t seed, bool is_stored, std::uint64_t protocol) {
+/// that has changed.
+json_items loop_history(std::uint64_t seed, bool is_stored) {
   std::mt19937_64 random{seed};
   paged_loop_world w{seed % 2 == 0};
-  w.protocol = [protocol] { return protocol; };
   json_items items(seed == 0 ? 270 : 3 + random() % 20);
   for (auto& item : items)
     item = random_json_item(seed, random);
@@ -152,10 +150,7 @@ json_items loop_history(std::uint64_t seed, bool is_stored, std::uint64_t protoc
 TEST_CASE("a loop over a stored list does the same as one over an inline list") {
   for (std::uint64_t seed = 0; seed < 10; ++seed) {
     CAPTURE(seed);
-    const auto expected = json_array_of(loop_history(seed, false, protocol_6 - 1));
-    CHECK(json_array_of(loop_history(seed, true, protocol_6)) == expected);
-    if (seed == 0)
-      CHECK(json_array_of(loop_history(seed, false, protocol_6)) == expected);
+    CHECK(json_array_of(loop_history(seed, true)) == json_array_of(loop_history(seed, false)));
   }
 }
 
@@ -213,12 +208,9 @@ TEST_CASE("a stored list that cannot be used fails the loop before its first ite
          {{"1", "2 3"}, "item at index 2"},
          {{"1", "2", "3", "4"}, "foreach-iterations-max"},
          {{}, "does not refer to a stored list"},
-         {{"1"}, "no such blob"},
-         {{"1"}, "upgrade all members"}}) {
+         {{"1"}, "no such blob"}}) {
     paged_loop_world w{true};
     w.options().foreach_iterations_max = 3;
-    if (cause == "upgrade all members")
-      w.protocol = [] { return protocol_6 - 1; };
     w.start_loop();
     const auto list = w.store(items, 1);
     if (cause == "no such blob")

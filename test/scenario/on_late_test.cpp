@@ -34,7 +34,8 @@ protected:
 };
 
 std::string due_soon(const std::string& keys = "schedule: '0 0 1 1 *'") {
-  return "\n    due: '22:15'\n    on_late: {job: {type: shell, command: page, said: $run_message}}"
+  return "\n    due: '22:15'\n    on_late: {job: {type: shell, command: page, params: {said: "
+         "$run_message}}}"
          "\n    "
          + keys + "\n    " + one_job();
 }

@@ -21,9 +21,9 @@ std::string one_pod(const std::string& more = {}) {
          + (more.empty() ? more : ", " + more) + "}]\n";
 }
 
-std::string one_notebook(const std::string& more = {}) {
-  return "day: monday\n"
-         "jobs: [job: {id: a, type: notebook, n: 3, notebook: {input_path: \"it's.ipynb\", "
+std::string one_notebook(const std::string& more = {}, const std::string& params = {}) {
+  return "params: {day: monday}\n"
+         "jobs: [job: {id: a, type: notebook, params: {n: 3, " + params + "}, notebook: {input_path: \"it's.ipynb\", "
          "output_path: /tmp/out.ipynb}"
          + (more.empty() ? more : ", " + more) + "}]\n";
 }
@@ -46,7 +46,7 @@ TEST_CASE("a Kubernetes step orders a pod that is as its params say") {
   world w;
   w.options().kubernetes = true;
   w.push("jobs: [job: {id: a, type: kubernetes, timeout: 60, kubernetes: {image: busybox, "
-         "command: [sh, -c], args: [\"echo $$HOME\"], cpu: '0.5', memory: 1Gi, gpu: '1', "
+         "command: [sh, -c], args: [\"echo $HOME\"], cpu: '0.5', memory: 1Gi, gpu: '1', "
          "disk: 2Gi, env: {WHO: me}}}]\n");
   w.start();
   auto order = w.pod_of("a");
@@ -62,12 +62,14 @@ TEST_CASE("a Kubernetes step orders a pod that is as its params say") {
   CHECK(spec.at("restartPolicy") == "Never");
   CHECK(spec.at("activeDeadlineSeconds") == 360);
   auto& container = spec.at("containers").at(0);
-  CHECK(container.at("args").at(0) == "echo $HOME");
+  // The kubelet halves each pair of dollar signs.
+  CHECK(container.at("args").at(0) == "echo $$HOME");
   CHECK(boost::json::serialize(container.at("resources"))
         == R"({"limits":{"cpu":"0.5","memory":"1Gi","ephemeral-storage":"2Gi",)"
            R"("nvidia.com/gpu":"1"}})");
   CHECK(container.at("env").at(0).at("value") == "me");
-  CHECK(container.at("env").at(1).at("name") == "MAESTRO_OUTPUT_START");
+  CHECK(std::ranges::any_of(container.at("env").as_array(),
+                            [](const auto& x) { return x.at("name") == "MAESTRO_OUTPUT_START"; }));
   w.pod("a", phase::created);
   CHECK(w.steps() == "a#1 RUNNING");
   w.pod("a", phase::succeeded);
@@ -77,7 +79,7 @@ TEST_CASE("a Kubernetes step orders a pod that is as its params say") {
 TEST_CASE("what a pod prints and what its job uploads become params, and what it prints wins") {
   world w;
   w.options().kubernetes = true;
-  w.push(one_pod("x: old, y: old"));
+  w.push(one_pod("params: {x: old, y: old}"));
   w.start();
   w.pod("a", phase::created);
   w.upload("a", R"({"params":{"x":{"type":"STRING","value":"up","evaluated_result":"up"},)"
@@ -117,10 +119,10 @@ TEST_CASE("a pod warns if its log was rotated unseen, or may have been and a def
     return w.step_tells("a", "print the outputs last");
   };
   CHECK(warns(5, 6, ""));
-  CHECK(warns(0, 6, "rows: 0"));
+  CHECK(warns(0, 6, "params: {rows: 0}"));
   CHECK_FALSE(warns(0, 6, ""));
-  CHECK_FALSE(warns(5, 5, "rows: 0"));
-  CHECK_FALSE(warns(5, 0, "rows: 0"));
+  CHECK_FALSE(warns(5, 5, "params: {rows: 0}"));
+  CHECK_FALSE(warns(5, 0, "params: {rows: 0}"));
 }
 
 TEST_CASE("a pod warns if its log lacks the outputs that its command prints") {
@@ -330,7 +332,7 @@ TEST_CASE("numbers and characters are spelled so that YAML reads what JSON means
 
 TEST_CASE("a notebook gets large numbers as numbers, and no param named like a keyword") {
   world w;
-  w.push(one_notebook("revenue: 12500000.5, from: a, to: b, lambda: 1"));
+  w.push(one_notebook({}, "revenue: 12500000.5, from: a, to: b, lambda: 1"));
   w.start();
   const auto params = w.jobs.at("[wf][1][1][a]").params_json;
   CHECK_MESSAGE(has(params, R"("revenue":1.25000005E+7)"), params);
@@ -343,7 +345,7 @@ TEST_CASE("a notebook gets large numbers as numbers, and no param named like a k
 TEST_CASE("dollars in the params of a notebook survive the expansion by the kubelet") {
   world w;
   w.options().kubernetes = true;
-  w.push(one_notebook("kubernetes: {image: python}, sql: 'DO $$$$ $$(HOME)'"));
+  w.push(one_notebook("kubernetes: {image: python}", "sql: 'DO $$$$ $$(HOME)'"));
   w.start();
   CHECK(has(w.pod_of("a").manifest_json, "DO $$$$ $$(HOME)"));
   w.pod("a", phase::succeeded);
@@ -368,7 +370,7 @@ TEST_CASE("without Kubernetes a notebook that names an image runs only where tha
   }
 }
 
-TEST_CASE("a pod that has ended in time does not time out over its log, whose loss is told") {
+TEST_CASE("a pod that has ended in time does not time out over its log, but fails for its loss") {
   world w;
   w.options().kubernetes = true;
   w.push(one_pod("timeout: 5"));
@@ -385,7 +387,7 @@ TEST_CASE("a pod that has ended in time does not time out over its log, whose lo
   news.warning = "no log";
   w.post(step_entity("wf", 1, 1, "a"), make_message(news));
   w.settle();
-  CHECK(w.attempts("a") == "#1 SUCCEEDED");
+  CHECK(w.attempts("a") == "#1 FATALLY_FAILED");
   CHECK(w.step_tells("a", "no log"));
 }
 

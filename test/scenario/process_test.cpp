@@ -145,7 +145,8 @@ TEST_CASE("a step that is stopped after a refusal starts no process") {
 
 TEST_CASE("a long range stays small in the order of a process, and reaches it whole") {
   world w;
-  w.push("\"!ids<array<long>>\": \"Util.intsBetween(0, 200000, 1);\"\n" + one_job("n: 5"));
+  w.push("params: {\"!ids<array<long>>\": \"Util.intsBetween(0, 200000, 1);\"}\n"
+         + one_job("params: {n: 5}"));
   w.start();
   CHECK(last_launch(w).params_json.size() < 10'000);
   const auto all = boost::json::parse(all_params_json(last_launch(w)));

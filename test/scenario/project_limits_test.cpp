@@ -218,7 +218,7 @@ TEST_CASE("one slot is enough for loops, subworkflows and rescheduled steps that
           tags: [db]
           loop_params: {i: 0}
           condition: i < 2
-          jobs: [job: {id: a, type: shell, command: work, tags: [db], "!i<long>": i + 1}])");
+          jobs: [job: {id: a, type: shell, command: work, tags: [db], params: {"!i<long>": i + 1}}])");
   std::map<std::string, int> call_counts;
   for (auto round = 0; round < 30 && w.run() == "IN_PROGRESS"; ++round) {
     // Long enough for waiting steps to reserve the slot.

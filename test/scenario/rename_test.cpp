@@ -32,7 +32,7 @@ status push_named(world& w, const std::string& id, const std::string& keys,
 }
 
 std::string caller_keys(const std::string& callee, bool is_computed = true) {
-  return fmt::format("\n    callee: {}\n    run_strategy: parallel\n"
+  return fmt::format("\n    params: {{callee: {}}}\n    run_strategy: parallel\n"
                      "    jobs: [subworkflow: {{id: c, workflow_id: '{}'}}]",
                      callee, is_computed ? "${callee}" : callee);
 }
@@ -58,7 +58,7 @@ std::string generated_history(unsigned seed, bool renames) {
   const auto keys = R"(
     schedule: "*/10 * * * *"
     start_on: {left: {day: $day}, right: {day: $day}}
-    day: none
+    params: {day: none}
     jobs: [job: {id: a, type: sleep, sleep_seconds: 90}])";
   world w{seed % 2 == 0};
   std::mt19937 random{seed};

@@ -16,9 +16,9 @@ run_at child(std::int64_t instance = 1, std::int64_t run = 0) {
 const std::string child_of_two = R"(
     run_strategy: parallel
     dag: sequential
-    ok: none
+    params: {ok: none}
     jobs:
-      - job: {id: a, type: shell, command: "${ok}"}
+      - job: {id: a, type: shell, command: work, params: {seen: "${ok}"}}
       - job: {id: b, type: noop})";
 
 /// `wf` runs `child` in its step s; with a branch b beside it, or a step behind.
@@ -26,7 +26,7 @@ void push_both(world& w, const std::string& rest = "- job: {id: after, type: noo
   w.push(child_of_two, {.workflow = "child"});
   w.push(R"(
     run_strategy: parallel
-    ok: none
+    params: {ok: none}
     jobs:
       - subworkflow: {id: s, workflow_id: child, version: latest}
       )" + rest);
@@ -35,7 +35,7 @@ void push_both(world& w, const std::string& rest = "- job: {id: after, type: noo
 /// A loop f over 1..n whose body is one process s.
 std::string loop_of_jobs(int n, int concurrency, const std::string& rest = "") {
   return R"(
-    p: 1
+    params: {p: 1}
     jobs:
       - foreach:
           id: f
@@ -43,7 +43,7 @@ std::string loop_of_jobs(int n, int concurrency, const std::string& rest = "") {
          + std::to_string(n + 1) + R"(}}
           concurrency: )"
          + std::to_string(concurrency) + R"(
-          jobs: [job: {id: s, type: shell, command: "${p} ${i}"}]
+          jobs: [job: {id: s, type: shell, command: work, params: {seen: "${p} ${i}"}}]
       )" + rest;
 }
 
@@ -115,7 +115,7 @@ TEST_CASE("G11: a restart of a child begins at the instance at the top, and its 
   CHECK(w.run({1, 2}) == "IN_PROGRESS");
   CHECK(w.view().at("params").as_object().at("ok").as_object().at("evaluated_result") == "none");
   CHECK(policy_of(w, child()) == "RESTART_FROM_INCOMPLETE");
-  CHECK(w.step_param("a", "command", child()) == R"("now")");
+  CHECK(w.step_param("a", "seen", child()) == R"("now")");
   w.done("a", child());
   CHECK(w.run({1, 2}) == "SUCCEEDED");
 }
@@ -276,7 +276,7 @@ TEST_CASE("an iteration is restarted with parameters of its own") {
   CHECK(w.restart(run_policy::restart_from_incomplete, iteration(w, 1),
                   R"({"p": {"value": 9, "type": "LONG"}})")
         == "CREATED");
-  CHECK(w.step_param("s", "command", iteration(w, 1)) == R"("9 1")");
+  CHECK(w.step_param("s", "seen", iteration(w, 1)) == R"("9 1")");
   w.done("s", iteration(w, 1));
   CHECK(w.run({1, 2}) == "SUCCEEDED");
 }
@@ -341,7 +341,7 @@ TEST_CASE("E15: the path goes through loops inside loops") {
             - foreach:
                 id: g
                 ranges: {j: {from: 1, to: 3}}
-                jobs: [job: {id: s, type: shell, command: "${i} ${j}"}])");
+                jobs: [job: {id: s, type: shell, command: work, params: {seen: "${i} ${j}"}}])");
   w.start();
   auto inner = [&](std::int64_t i, std::int64_t j) {
     return iteration(w, j, "g", iteration(w, i));
@@ -366,7 +366,7 @@ TEST_CASE("a restart from the inline root gives the parameters to all iterations
       - foreach:
           id: f
           ranges: {i: {from: 1, to: 4}}
-          jobs: [job: {id: s, type: shell, q: 1, command: "${q}"}])");
+          jobs: [job: {id: s, type: shell, command: work, params: {q: 1, seen: $q}}])");
   w.start();
   CHECK(w.restart_inline_root("s", iteration(w, 1)) == "400");
   w.kill(iteration(w, 1));
@@ -376,8 +376,8 @@ TEST_CASE("a restart from the inline root gives the parameters to all iterations
                               R"({"q": {"value": 5, "type": "LONG"}})")
         == "CREATED");
   CHECK(w.details("f") == R"({"IN_PROGRESS":[1,3],"SUCCEEDED":[2]})");
-  CHECK(w.step_param("s", "command", iteration(w, 1)) == R"("5")");
-  CHECK(w.step_param("s", "command", iteration(w, 3)) == R"("5")");
+  CHECK(w.step_param("s", "seen", iteration(w, 1)) == "5");
+  CHECK(w.step_param("s", "seen", iteration(w, 3)) == "5");
   w.done("s", iteration(w, 1));
   w.done("s", iteration(w, 3));
   CHECK(w.run({1, 2}) == "SUCCEEDED");
@@ -406,7 +406,7 @@ TEST_CASE("F6: a while goes back to the iteration that is asked for, with its va
           id: w
           condition: i < 40
           loop_params: {i: 0}
-          jobs: [job: {id: s, type: shell, command: "${i}", "!i<long>": "i + 10"}])");
+          jobs: [job: {id: s, type: shell, command: work, params: {seen: $i, "!i<long>": "i + 10"}}])");
   w.start();
   w.done("s", round_of(w, 1));
   w.done("s", round_of(w, 2));
@@ -416,9 +416,9 @@ TEST_CASE("F6: a while goes back to the iteration that is asked for, with its va
   auto told = w.artifact("w", "maestro_while");
   CHECK(told.at("first_iteration") == 2);
   CHECK(told.at("loop_run_id") == 2);
-  CHECK(w.step_param("s", "command", round_of(w, 2)) == R"("10")");
+  CHECK(w.step_param("s", "seen", round_of(w, 2)) == "10");
   w.done("s", round_of(w, 2));
-  CHECK(w.step_param("s", "command", round_of(w, 3)) == R"("20")");
+  CHECK(w.step_param("s", "seen", round_of(w, 3)) == "20");
   CHECK(w.steps(round_of(w, 3)) == "s#1 STARTING");
   w.done("s", round_of(w, 3));
   w.done("s", round_of(w, 4));
@@ -466,7 +466,7 @@ TEST_CASE("F6: a while that went back and ended early counts what has run") {
           id: w
           condition: i < 40
           loop_params: {i: 0}
-          jobs: [job: {id: s, type: shell, command: "${i}", "!i<long>": "i + 10"}])");
+          jobs: [job: {id: s, type: shell, command: work, params: {seen: $i, "!i<long>": "i + 10"}}])");
   w.start();
   for (auto i : {1, 2, 3, 4})
     w.done("s", round_of(w, i));
@@ -493,7 +493,7 @@ TEST_CASE("F6: an iteration that fails again is restarted with the same values")
           id: w
           condition: i < 40
           loop_params: {i: 0}
-          jobs: [job: {id: s, type: shell, command: "${i}", "!i<long>": "i + 10"}])");
+          jobs: [job: {id: s, type: shell, command: work, params: {seen: $i, "!i<long>": "i + 10"}}])");
   w.start();
   for (auto i : {1, 2, 3, 4})
     w.done("s", round_of(w, i));
@@ -501,9 +501,9 @@ TEST_CASE("F6: an iteration that fails again is restarted with the same values")
   w.kill(round_of(w, 3));
   CHECK(w.run({1, 2}) == "FAILED");
   CHECK(w.restart() == "CREATED");
-  CHECK(w.step_param("s", "command", round_of(w, 3)) == R"("20")");
+  CHECK(w.step_param("s", "seen", round_of(w, 3)) == "20");
   w.done("s", round_of(w, 3));
-  CHECK(w.step_param("s", "command", round_of(w, 4)) == R"("30")");
+  CHECK(w.step_param("s", "seen", round_of(w, 4)) == "30");
   w.done("s", round_of(w, 4));
   CHECK(w.run({1, 3}) == "SUCCEEDED");
   CHECK(values(w) == R"({"i":[0,10,20,30,40]})");

@@ -15,16 +15,17 @@ std::string in_order(const std::string& jobs) {
   return "\n    dag: sequential\n    jobs: [" + jobs + "]";
 }
 
-std::string job(const std::string& id, const std::string& fingerprint,
-                const std::string& keys = {}) {
-  return "job: {id: " + id + ", type: shell, command: work, "
-         + (fingerprint.empty() ? "" : "tutti_fingerprint: '" + fingerprint + "', ") + keys + "}, ";
+std::string job(const std::string& id, const std::string& fingerprint, const std::string& keys = {},
+                const std::string& params = {}) {
+  return "job: {id: " + id + ", type: shell, command: work, params: {"
+         + (fingerprint.empty() ? "" : "tutti_fingerprint: '" + fingerprint + "', ") + params
+         + "}, " + keys + "}, ";
 }
 
 std::string loop_job(const std::string& values, const std::string& fingerprint,
                      const std::string& body) {
-  return "foreach: {id: f, concurrency: 1, tutti_fingerprint: " + fingerprint
-         + ", loop_params: {'!x<array<string>>': \"'" + values + "'.split(',')\"}, jobs: [" + body
+  return "foreach: {id: f, concurrency: 1, params: {tutti_fingerprint: " + fingerprint
+         + "}, loop_params: {'!x<array<string>>': \"'" + values + "'.split(',')\"}, jobs: [" + body
          + "]}, ";
 }
 
@@ -155,8 +156,8 @@ TEST_CASE("a completed step runs again if its ID now stands for another call") {
 
 TEST_CASE("the same call keeps its result, with a warning only if its own code has changed") {
   world w;
-  fail_after_load(w, job("load", "orders:code", "python: one"));
-  CHECK(restart_in(w, job("load", "orders:code", "python: two") + job("publish", "p")).empty());
+  fail_after_load(w, job("load", "orders:code", {}, "python: one"));
+  CHECK(restart_in(w, job("load", "orders:code", {}, "python: two") + job("publish", "p")).empty());
   w.kill_step("publish");
   const auto warnings = restart_in(w, job("load", "orders:fixed") + job("publish", "p"));
   REQUIRE(warnings.size() == 1);
@@ -167,8 +168,8 @@ TEST_CASE("the same call keeps its result, with a warning only if its own code h
 
 TEST_CASE("a new default repeats the calls that read it, and those after them") {
   const auto with_default = [](const std::string& table) {
-    return "\n    table: " + table
-           + in_order(job("other", "o") + job("load", "l", "source: $table") + job("clean", "c")
+    return "\n    params: {table: " + table + "}"
+           + in_order(job("other", "o") + job("load", "l", {}, "source: $table") + job("clean", "c")
                       + job("publish", "p"));
   };
   const auto steps_after = [&](const std::string& table) {
@@ -270,8 +271,7 @@ TEST_CASE("a generated step is evaluated again for other params, once a step tha
 dag: sequential
 jobs: [job: {id: name, type: noop, generated: true, params: {tutti_fingerprint: a, value: t$n}},
        job: {id: load, type: shell, command: work, params: {table: $name__value}},
-       job: {id: publish, type: shell, command: work}])",
-         {.is_strict = true});
+       job: {id: publish, type: shell, command: work}])");
   w.start();
   w.done("load");
   w.kill_step("publish");

@@ -39,8 +39,8 @@ run_at child(std::int64_t instance = 1) {
 
 /// Its jobs `a` and `b` see a path that is derived from `x`.
 void push_child(world& w) {
-  w.push(sequence(shell("a", "seen: $path") + shell("b", "seen: $path"),
-                  "x: none\n    path: /data/$x\n    run_strategy: parallel"),
+  w.push(sequence(shell("a", "params: {seen: $path}") + shell("b", "params: {seen: $path}"),
+                  "params: {x: none, path: /data/$x}\n    run_strategy: parallel"),
          {.workflow = "child"});
 }
 
@@ -77,7 +77,7 @@ run_at round_of(const world& w, std::int64_t number) {
 
 std::string pages(const std::string& first) {
   return "while: {id: w, condition: page < 9, loop_params: {" + first + "}, jobs: ["
-         + shell("s", "seen: $page, '!page<long>': page + 1") + "]}";
+         + shell("s", "params: {seen: $page, '!page<long>': page + 1}") + "]}";
 }
 
 } // namespace
@@ -86,9 +86,10 @@ std::string pages(const std::string& first) {
 
 TEST_CASE("a param given to a restart renews the params derived from it, and no others") {
   world w;
-  w.push(sequence(shell("a", "seen: $path") + shell("b", "seen: $file, lot: $dice"),
-                  "table: ordrs\n    path: /data/$table\n    file: $path/1\n"
-                  "    '!dice<double>': Math.random()"));
+  w.push(
+    sequence(shell("a", "params: {seen: $path}") + shell("b", "params: {seen: $file, lot: $dice}"),
+             "params: {table: ordrs, path: /data/$table, file: $path/1, "
+             "'!dice<double>': Math.random()}"));
   w.start();
   w.done("a");
   const auto lot = w.step_param("b", "lot");
@@ -106,7 +107,8 @@ TEST_CASE("a param given to a restart renews the params derived from it, and no 
 
 TEST_CASE("a param given to a step warns of the workflow params that it does not renew") {
   world w;
-  w.push(sequence(shell("a", "seen: $path"), "table: ordrs\n    path: /data/$table"));
+  w.push(
+    sequence(shell("a", "params: {seen: $path}"), "params: {table: ordrs, path: /data/$table}"));
   w.start();
   w.kill();
   w.restart_step("a", {}, incomplete, given("table", "orders"));
@@ -115,7 +117,7 @@ TEST_CASE("a param given to a step warns of the workflow params that it does not
 
 TEST_CASE("a param given to a loop warns if the body reads it and does not get it") {
   world w;
-  w.push(sequence(each("'a'", shell("s", "seen: $table")), "table: ordrs"));
+  w.push(sequence(each("'a'", shell("s", "params: {seen: $table}")), "params: {table: ordrs}"));
   w.start();
   w.kill();
   w.restart_step("f", {}, incomplete, given("table", "orders"));
@@ -124,7 +126,7 @@ TEST_CASE("a param given to a loop warns if the body reads it and does not get i
 
 TEST_CASE("a signal that matched an old value does not count for the new one") {
   world w;
-  w.push(sequence(shell("a"), "day: mon"),
+  w.push(sequence(shell("a"), "params: {day: mon}"),
          {.dependencies = {{"a", R"([{"name": "s", "match_params": {"day": {"param":
             {"type": "STRING", "value": "${day}"}, "operator": "="}}}])"}}});
   w.start();
@@ -141,7 +143,7 @@ TEST_CASE("a signal that matched an old value does not count for the new one") {
 TEST_CASE("the child of a position with other values derives its params again") {
   world w;
   push_child(w);
-  w.push(sequence(each("list", call()), "list: p,q"));
+  w.push(sequence(each("list", call()), "params: {list: 'p,q'}"));
   w.start();
   w.done("a", child());
   w.kill(child());
@@ -152,10 +154,10 @@ TEST_CASE("the child of a position with other values derives its params again") 
 TEST_CASE("a child starts over when a param of its step is changed or dropped") {
   world w;
   push_child(w);
-  w.push(sequence(call("x: ordrs")));
+  w.push(sequence(call("params: {x: ordrs}")));
   w.start();
   for (const auto& [keys, path] :
-       {std::pair{"x: orders", R"("/data/orders")"}, {"", R"("/data/none")"}}) {
+       {std::pair{"params: {x: orders}", R"("/data/orders")"}, {"", R"("/data/none")"}}) {
     w.done("a", child());
     w.kill(child());
     w.push(sequence(call(keys)));
@@ -168,7 +170,7 @@ TEST_CASE("a child starts over when a param of its step is changed or dropped") 
 TEST_CASE("a child continues under a changed workflow param, with renewed params and a warning") {
   world w;
   push_child(w);
-  w.push(sequence(call("tag: $step_instance_uuid"), "x: old"));
+  w.push(sequence(call("params: {tag: $step_instance_uuid}"), "params: {x: old}"));
   w.start();
   w.done("a", child());
   w.kill(child());
@@ -181,7 +183,7 @@ TEST_CASE("a child continues under a changed workflow param, with renewed params
 TEST_CASE("a child that succeeded runs again if a step before it gives other values") {
   world w;
   push_child(w);
-  w.push(sequence(shell("pick", "v: ''") + call("x: '${v@pick}'")));
+  w.push(sequence(shell("pick", "params: {v: ''}") + call("params: {x: '${v@pick}'}")));
   w.start();
   w.done("pick", {}, R"({"v": "p"})");
   w.done("a", child());
@@ -198,10 +200,10 @@ TEST_CASE("a restart that changes the id of a subworkflow runs that workflow") {
   world w;
   push_child(w);
   w.push(one_job(), {.workflow = "other"});
-  w.push(sequence("subworkflow: {id: c, workflow_id: $name}", "name: child"));
+  w.push(sequence("subworkflow: {id: c, workflow_id: $callee}", "params: {callee: child}"));
   w.start();
   w.kill(child());
-  w.restart(incomplete, {}, given("name", "other"));
+  w.restart(incomplete, {}, given("callee", "other"));
   CHECK(w.has_job("a", {1, 0, "other"}));
 }
 
@@ -209,8 +211,8 @@ TEST_CASE("a restart that changes the id of a subworkflow runs that workflow") {
 
 TEST_CASE("a restart without a version runs the positions whose values it changes") {
   world w;
-  w.push(
-    sequence(each("list", "job: {id: p, type: noop, seen: $x}, " + shell("s")), "list: a,b,c,d"));
+  w.push(sequence(each("list", "job: {id: p, type: noop, params: {seen: $x}}, " + shell("s")),
+                  "params: {list: 'a,b,c,d'}"));
   w.start();
   finish(w, "+++-");
   w.restart(incomplete, {}, given("list", "a,e,f"));
@@ -223,8 +225,8 @@ TEST_CASE("a restart without a version runs the positions whose values it change
 
 TEST_CASE("a restart of a loop in a running instance compares the values too") {
   world w;
-  w.push("\n    list: a,b\n    jobs: [" + shell("slow") + each("list", shell("s", "seen: $x"))
-         + "]");
+  w.push("\n    params: {list: 'a,b'}\n    jobs: [" + shell("slow")
+         + each("list", shell("s", "params: {seen: $x}")) + "]");
   w.start();
   finish(w, "+-");
   w.restart_step("f", {}, incomplete, given("list", "c,b"));
@@ -233,7 +235,8 @@ TEST_CASE("a restart of a loop in a running instance compares the values too") {
 
 TEST_CASE("a changed position that has not run again is a gap") {
   world w;
-  const auto last = shell("z", R"~('!xs<array<string>>': "params.getFromForeach('f', 's', 'x')")~");
+  const auto last
+    = shell("z", R"~(params: {'!xs<array<string>>': "params.getFromForeach('f', 's', 'x')"})~");
   w.push(sequence(each("'a,b,c,d'", shell("s")) + last));
   w.start();
   finish(w, "+++-");
@@ -258,8 +261,8 @@ TEST_CASE("a restart of chosen iterations keeps no failure under a new value") {
 TEST_CASE("an inner loop starts over where the outer value has changed") {
   world w;
   w.push(sequence(each("list", "foreach: {id: g, concurrency: 1, loop_params: {y: [1, 2]}, jobs: ["
-                                 + shell("s", "seen: $x$y") + "]}"),
-                  "list: a"));
+                                 + shell("s", "params: {seen: $x$y}") + "]}"),
+                  "params: {list: a}"));
   w.start();
   const auto inner = [&](std::int64_t number) {
     return w.iteration("g", number, w.iteration("f", 1));
@@ -272,7 +275,7 @@ TEST_CASE("an inner loop starts over where the outer value has changed") {
 
 TEST_CASE("an iteration that was restarted with another loop value is not continued without it") {
   world w;
-  w.push(sequence(each("'a'", shell("p", "seen: $x") + shell("s"))));
+  w.push(sequence(each("'a'", shell("p", "params: {seen: $x}") + shell("s"))));
   w.start();
   w.kill_step("p", w.iteration("f", 1));
   w.restart(incomplete, w.iteration("f", 1), given("x", "b"));
@@ -286,10 +289,10 @@ TEST_CASE(
   "a loop body reads a step before the loop, and starts over when that gives other values") {
   world w;
   w.push(
-    sequence(shell("pick", "v: ''")
-             + each("'a,b'", shell("s", "seen: '${v@pick}'")
+    sequence(shell("pick", "params: {v: ''}")
+             + each("'a,b'", shell("s", "params: {seen: '${v@pick}'}")
                                + R"~(foreach: {id: g, loop_params: {y: [1]}, jobs: [job: {id: t,
-             type: noop, '!seen': "params.getFromStep('pick', 'v')"}]})~")));
+             type: noop, params: {'!seen': "params.getFromStep('pick', 'v')"}}]})~")));
   w.start();
   w.done("pick", {}, R"({"v": "old"})");
   finish(w, "+-");
@@ -304,7 +307,7 @@ TEST_CASE(
 
 TEST_CASE("a loop param that only supplies the values leaves unchanged positions alone") {
   world w;
-  w.push(sequence(each("items", shell("s"), "items: 'a,b'")));
+  w.push(sequence(each("items", shell("s"), "params: {items: 'a,b'}")));
   w.start();
   finish(w, "+-");
   w.restart_step("f", {}, incomplete, given("items", "a,c"));
@@ -315,16 +318,16 @@ TEST_CASE("a loop param that only supplies the values leaves unchanged positions
 
 TEST_CASE("a while starts over when its start values change") {
   world w;
-  w.push(sequence(pages("'!page<long>': first"), "first: 0"));
+  w.push(sequence(pages("'!page<long>': first"), "params: {first: 0}"));
   w.start();
   w.done("s", round_of(w, 1));
   w.kill_step("s", round_of(w, 2));
   w.restart(incomplete, {}, R"({"first": {"type": "LONG", "value": 3}})");
-  CHECK(w.step_param("s", "seen", round_of(w, 1)) == R"("3")");
+  CHECK(w.step_param("s", "seen", round_of(w, 1)) == "3");
   w.kill_step("s", round_of(w, 1));
   w.push(sequence(pages("page: 5")));
   restart_latest(w);
-  CHECK(w.step_param("s", "seen", round_of(w, 1)) == R"("5")");
+  CHECK(w.step_param("s", "seen", round_of(w, 1)) == "5");
 }
 
 // -- versions -------------------------------------------------------------------------------------
@@ -347,10 +350,10 @@ TEST_CASE("a new transition to an unsatisfied step runs it and the unsatisfied s
 TEST_CASE("a loop or subworkflow that succeeded runs again when a restart names it") {
   world w;
   push_child(w);
-  w.push(sequence(each("'a'", shell("s", "code: old"))));
+  w.push(sequence(each("'a'", shell("s", "params: {code: old}"))));
   w.start();
   finish(w, "+");
-  w.push(sequence(each("'a'", shell("s", "code: new")) + call()));
+  w.push(sequence(each("'a'", shell("s", "params: {code: new}")) + call()));
   const auto warnings = restart_latest(w).warnings;
   REQUIRE(warnings.size() == 1);
   CHECK(warnings.front().starts_with("Version 2 changes the completed steps [f]"));
@@ -367,9 +370,9 @@ TEST_CASE("a loop or subworkflow that succeeded runs again when a restart names 
 TEST_CASE("a loop and a subworkflow downstream of a restarted step run their new versions") {
   world w;
   const auto push_with = [&](const std::string& code) {
-    w.push(one_job("code: " + code), {.workflow = "child"});
-    w.push(sequence("job: {id: first, type: noop}, " + each("'a'", shell("s", "code: " + code))
-                    + call()));
+    w.push(one_job("params: {code: " + code + "}"), {.workflow = "child"});
+    w.push(sequence("job: {id: first, type: noop}, "
+                    + each("'a'", shell("s", "params: {code: " + code + "}")) + call()));
   };
   push_with("old");
   w.start();

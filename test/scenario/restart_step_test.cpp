@@ -183,12 +183,12 @@ TEST_CASE("D9: a restart in place is refused unless the step has ended and is no
 TEST_CASE("D11: iterations do not get what a restart gives to their loop only") {
   world w;
   w.push(R"(
-    ok: "no"
+    params: {ok: "no"}
     jobs:
       - foreach:
           id: f
           loop_params: {i: [1]}
-          jobs: [job: {id: s, type: noop, seen: "${ok}"}])");
+          jobs: [job: {id: s, type: noop, params: {seen: "${ok}"}}])");
   w.start();
   REQUIRE(w.run() == "SUCCEEDED");
   CHECK(w.restart_step("f", {}, run_policy::restart_from_beginning,
@@ -202,9 +202,9 @@ TEST_CASE("D11: parameters of a step restart are for that step alone") {
   world w;
   w.push(R"(
     jobs:
-      - job: {id: a, type: noop, p: 1, transition: [b]}
-      - job: {id: b, type: noop, p: 1, "!q<long>": "p + 1", transition: [c]}
-      - job: {id: c, type: noop, p: 1})");
+      - job: {id: a, type: noop, params: {p: 1}, transition: [b]}
+      - job: {id: b, type: noop, params: {p: 1, "!q<long>": "p + 1"}, transition: [c]}
+      - job: {id: c, type: noop, params: {p: 1}})");
   w.start();
   CHECK(w.restart_step("b", 1, run_policy::restart_from_incomplete,
                        R"({"p": {"value": 7, "type": "LONG"}})")
@@ -262,8 +262,8 @@ TEST_CASE("D17: a step behind a restarted one sees what it gives now") {
   world w;
   w.push(R"(
     jobs:
-      - job: {id: a, type: noop, p: 1, transition: [b]}
-      - job: {id: b, type: noop, q: "got ${a__p}"})");
+      - job: {id: a, type: noop, params: {p: 1}, transition: [b]}
+      - job: {id: b, type: noop, params: {q: "got ${a__p}"}})");
   w.start();
   w.restart_step("a", 1, run_policy::restart_from_incomplete,
                  R"({"p": {"value": 7, "type": "LONG"}})");

@@ -93,7 +93,7 @@ TEST_CASE("D10: a restart of an instance that runs or waits is refused") {
 
 TEST_CASE("D11: run params of a restart win over those of the run before") {
   world w;
-  w.push("p: 1\n" + one_noop("q: \"p is ${p}\""));
+  w.push("params: {p: 1}\n" + one_noop("params: {q: \"p is ${p}\"}"));
   w.start();
   CHECK(w.step_param("a", "q") == R"("p is 1")");
   restart_instance order;
@@ -168,9 +168,9 @@ TEST_CASE("D17: parameters of steps that are not run again are seen from the run
   world w;
   w.push(R"(
     jobs:
-      - job: {id: a, type: noop, p: 7, transition: [b]}
+      - job: {id: a, type: noop, params: {p: 7}, transition: [b]}
       - job: {id: b, type: shell, command: work, transition: [d]}
-      - job: {id: d, type: noop, q: "got ${a__p}"})");
+      - job: {id: d, type: noop, params: {q: "got ${a__p}"}})");
   w.start();
   w.stop();
   w.restart();
@@ -200,7 +200,7 @@ TEST_CASE("a restart remembers that a completed step has chosen a join") {
 TEST_CASE("a branch that was not chosen while its run was ending does not run after a restart") {
   world w;
   w.push(R"(
-    nap: never
+    params: {nap: never}
     jobs:
       - job: {id: x, type: sleep, sleep_seconds: "$nap", failure_mode: FAIL_IMMEDIATELY}
       - job: {id: a, type: noop, transition: [keep, "IF 1 > 2 THEN wipe"]}
@@ -244,7 +244,7 @@ TEST_CASE("no restart of what has succeeded fails it or blocks the queue") {
           id: l
           loop_params: {k: 1}
           condition: k < 3
-          jobs: [job: {id: y, type: noop, "!k<long>": k + 1}])");
+          jobs: [job: {id: y, type: noop, params: {"!k<long>": k + 1}}])");
   w.start();
   const run_at child{1, 0, "child"};
   const auto iteration = w.iteration("f", 1);

@@ -52,7 +52,7 @@ TEST_CASE("an expired run takes all its rows along, and leaves those of its neig
           id: outer
           loop_params: {i: [1, 2]}
           jobs:
-            - foreach: {id: inner, loop_params: {j: [1, 2, 3]}, jobs: [{job: {id: a, type: noop, x: 1}}]})");
+            - foreach: {id: inner, loop_params: {j: [1, 2, 3]}, jobs: [{job: {id: a, type: noop, params: {x: 1}}}]})");
   retain(w, R"({"max_age":"1h"})");
   const auto empty = w.row_count();
   w.start();
@@ -154,14 +154,14 @@ TEST_CASE("a child stays while its parent runs, and a later restart makes a new 
 
 TEST_CASE("a step that reads a value of an expired child says so") {
   world w;
-  w.push(one_noop("v: 1"), {.workflow = "child"});
+  w.push(one_noop("params: {v: 1}"), {.workflow = "child"});
   retain(w, R"({"max_age":10})", "child");
   w.push(R"~(
     dag: sequential
     jobs:
       - subworkflow: {id: s, workflow_id: child}
       - job: {id: slow, type: shell, command: work}
-      - job: {id: use, type: noop, "!x": "params.getFromSubworkflow('s', 'a', 'v')"})~");
+      - job: {id: use, type: noop, params: {"!x": "params.getFromSubworkflow('s', 'a', 'v')"}})~");
   w.start();
   w.kill();
   REQUIRE(w.ask(workflow_entity("wf"), unblock_runs{0, 0, "tester"}));

@@ -73,7 +73,7 @@ survey::run_filter by_customer(const std::string& name) {
 
 TEST_CASE("a search reads the runs of its rarest condition, in any order of the conditions") {
   search_world w{true};
-  w.push("region: eu\n" + one_noop());
+  w.push("params: {region: eu}\n" + one_noop());
   for (auto number = 0; number < 200; ++number) {
     w.start_for(std::to_string(number));
     w.pass(1);

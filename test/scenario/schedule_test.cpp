@@ -118,7 +118,7 @@ TEST_CASE("A8: a start by a time trigger needs its uuid, an active version and p
 
 TEST_CASE("A7: persist_failed_run keeps a run whose parameters throw as failed") {
   world w;
-  w.push(one_noop() + R"("!p<long>": Integer.parseInt("x"))");
+  w.push(one_noop() + R"(params: {"!p<long>": Integer.parseInt("x")})");
   auto order = w.start_order();
   order.request.persist_failed_run = true;
   REQUIRE(said(w.start_with(order)) == "CREATED");
@@ -137,7 +137,7 @@ TEST_CASE("A7: persist_failed_run keeps a run whose parameters throw as failed")
 
 TEST_CASE("A7: a run that is kept as failed blocks STRICT_SEQUENTIAL") {
   world w;
-  w.push(one_noop() + "run_strategy: strict_sequential\n" + R"("!p<long>": Integer.parseInt("x"))");
+  w.push(one_noop() + "run_strategy: strict_sequential\n" + R"(params: {"!p<long>": Integer.parseInt("x")})");
   auto order = w.start_order();
   order.request.persist_failed_run = true;
   REQUIRE(said(w.start_with(order)) == "CREATED");
@@ -331,7 +331,7 @@ TEST_CASE(
   "a run whose parameters cannot be evaluated is kept as failed, and the next one follows") {
   world w;
   w.now = at("2026-01-01T10:05Z");
-  w.push(one_noop() + R"("!p<long>": Integer.parseInt("x"))", timed(hourly));
+  w.push(one_noop() + R"(params: {"!p<long>": Integer.parseInt("x")})", timed(hourly));
   go_on_until(w, "2026-01-01T12:00Z");
   CHECK(w.runs(2) == "FAILED FAILED");
   CHECK(fired(w) == "01-01T11:00 01-01T12:00");
@@ -411,7 +411,7 @@ TEST_CASE("a schedule that a wrong clock has moved ahead is listed, and its reme
     settings = "hold_triggers: true\n";
   }
   w.now = at("2026-01-01T10:05Z");
-  w.push(settings + "schedule: 0 * * * *\ncatchup: latest\n" + one_noop(), {.is_strict = true});
+  w.push(settings + "schedule: 0 * * * *\ncatchup: latest\n" + one_noop());
   sleep_until(w, "2026-01-01T13:30Z");
   REQUIRE(fired(w) == "01-01T13:00");
   w.now = at("2026-01-01T12:30Z");
@@ -491,7 +491,7 @@ TEST_CASE("of more missed runs than one look takes, LAST_ONLY begins only the la
 TEST_CASE("large runs that were missed begin a few at a time, and none is lost") {
   world w;
   w.now = at("2026-01-01T10:05Z");
-  w.push(one_job() + "run_strategy: last_only\npad: " + std::string(200'000, 'x'), timed(hourly));
+  w.push(one_job() + "run_strategy: last_only\nparams: {pad: " + std::string(200'000, 'x') + "}", timed(hourly));
   std::vector<std::size_t> slices;
   w.hold_back = [&](const entity_id&, const message& what) {
     if (const auto* response = what.get_if<scheduled_started>())

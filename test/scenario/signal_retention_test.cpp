@@ -127,7 +127,7 @@ TEST_CASE("a step that has matched an instance knows its params when that is gon
   w.options().signals_kept = 1;
   w.options().signal_retention_ms = 2 * day * 1000;
   announce_some(w, 1, 2);
-  w.push(one_noop(R"~("!got<long>": "params.getFromSignalDependency('0', 'i')")~"),
+  w.push(one_noop(R"~(params: {"!got<long>": "params.getFromSignalDependency('0', 'i')"})~"),
          {.dependencies
           = {{"a", R"([{"name": "s", "match_params": {"i": {"param": {"type": "LONG", "value": 1},
                  "operator": "="}}}, {"name": "t"}])"}}});

@@ -25,7 +25,7 @@ std::string status_of(const world& w, std::size_t at = 0, const run_at& of = {})
 TEST_CASE("a step waits for a signal whose params match, and then knows them") {
   world w;
   w.push(
-    R"~(jobs: [job: {id: a, type: noop, "!got<long>": "params.getFromSignalDependency('0', 'n')"
+    R"~(jobs: [job: {id: a, type: noop, params: {"!got<long>": "params.getFromSignalDependency('0', 'n')"}
 }])~",
     {.dependencies = {{"a", wants_v1}}});
   w.start();
@@ -82,8 +82,8 @@ TEST_CASE("names and match params see the workflow and steps before, not the ste
   auto wanted = R"([{"name": "t_${day}", "match_params": {"k": {"param": {"type": "LONG",
                  "expression": "day + 1"}, "operator": "="}}}])";
   w.push(R"(
-    day: 5
-    jobs: [job: {id: a, type: noop, day: 7}])",
+    params: {day: 5}
+    jobs: [job: {id: a, type: noop, params: {day: 7}}])",
          {.dependencies = {{"a", wanted}}});
   w.start();
   w.announce("t_5", R"({"k": 6})");
@@ -220,7 +220,7 @@ TEST_CASE("a step that succeeds announces its signals, and others may wait for t
                   "payload": {"rows": {"type": "DOUBLE", "value": 1.5}}}])";
   w.push(R"(
     jobs:
-      - job: {id: b, type: noop, p: 3}
+      - job: {id: b, type: noop, params: {p: 3}}
       - job: {id: a, type: noop})",
          {.dependencies = {{"a", R"([{"name": "done_3"}])"}}, .outputs = {{"b", outputs}}});
   w.start();

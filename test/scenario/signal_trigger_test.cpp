@@ -93,7 +93,7 @@ TEST_CASE("match params are conditions on one instance") {
 TEST_CASE("a workflow param that reads an event fails the run, and names the remedy") {
   world w;
   w.push(R"~(
-    "!from<long>": "params.getFromSignal('A', 'day')"
+    params: {"!from<long>": "params.getFromSignal('A', 'day')"}
     jobs: [job: {id: a, type: noop}])~",
          {.triggers = R"([{"definitions": {"A": {}}}])"});
   w.announce("A", R"({"day": 7})");
@@ -104,13 +104,13 @@ TEST_CASE("a workflow param that reads an event fails the run, and names the rem
 TEST_CASE("steps read the params of the trigger and of its signals, also inside loops") {
   world w;
   w.push(R"~(
-    "!from<string>": "params.getFromSignal('p')"
+    params: {"!from<string>": "params.getFromSignal('p')"}
     jobs:
-      - job: {id: a, type: noop, "!x<long>": "A__day", transition: [loop]}
+      - job: {id: a, type: noop, params: {"!x<long>": "A__day"}, transition: [loop]}
       - foreach:
           id: loop
           loop_params: {i: [1]}
-          jobs: [job: {id: in, type: noop, "!x<long>": "params.getFromSignal('A', 'day')"}])~",
+          jobs: [job: {id: in, type: noop, params: {"!x<long>": "params.getFromSignal('A', 'day')"}}])~",
          {.triggers = R"([{"definitions": {"A": {}},
                         "params": {"p": {"type": "STRING", "value": "v"}}}])"});
   w.announce("A", R"({"day": 7})");

@@ -10,9 +10,9 @@ TEST_CASE("reading an output of a skipped step names the skip and the default") 
   w.push(R"yaml(
     jobs:
       - job: {id: a, type: shell, command: work, transition: [b, c, d]}
-      - job: {id: b, type: noop, rows: "${rows@a}"}
-      - job: {id: c, type: noop, "!rows": "params.getFromStep('a', 'rows')"}
-      - job: {id: d, type: noop, "!rows": "params.getFromStepOrDefault('a', 'rows', '0')"})yaml");
+      - job: {id: b, type: noop, params: {rows: "${rows@a}"}}
+      - job: {id: c, type: noop, params: {"!rows": "params.getFromStep('a', 'rows')"}}
+      - job: {id: d, type: noop, params: {"!rows": "params.getFromStepOrDefault('a', 'rows', '0')"}})yaml");
   w.start();
   w.skip("a");
   for (const auto* reader : {"b", "c"}) {
@@ -29,7 +29,7 @@ TEST_CASE("a step that its condition has skipped is known to the next one") {
     dag: sequential
     jobs:
       - job: {id: a, if: "1 > 2", type: shell, command: work}
-      - job: {id: b, type: noop, rows: "${rows@a}"})yaml");
+      - job: {id: b, type: noop, params: {rows: "${rows@a}"}})yaml");
   w.start();
   CHECK(boost::json::serialize(w.step_view("b")).find("Step [a] is SKIPPED") != std::string::npos);
 }
@@ -44,7 +44,7 @@ TEST_CASE("a loop starts over when a step that it reads was skipped and then run
           id: f
           concurrency: 1
           loop_params: {i: [1, 2]}
-          jobs: [job: {id: s, type: shell, command: work, seen: "${v@a}"}])yaml");
+          jobs: [job: {id: s, type: shell, command: work, params: {seen: "${v@a}"}}])yaml");
   w.start();
   w.done("a", {}, R"({"v": "old"})");
   w.done("s", w.iteration("f", 1));

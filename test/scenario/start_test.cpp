@@ -103,7 +103,7 @@ TEST_CASE("A6: a start of an unknown workflow is 404 and writes nothing") {
 
 TEST_CASE("A7: a start whose parameters throw is refused and writes nothing") {
   world w;
-  w.push(one_noop() + R"("!p<long>": Integer.parseInt("x"))");
+  w.push(one_noop() + R"(params: {"!p<long>": Integer.parseInt("x")})");
   auto rows = w.row_count();
   auto got = w.start_with(w.start_order());
   REQUIRE_FALSE(got);
@@ -113,7 +113,7 @@ TEST_CASE("A7: a start whose parameters throw is refused and writes nothing") {
 
 TEST_CASE("A7: what clients know as a failure of the server is told as one") {
   world w;
-  w.push("\"!p<array<long>>\": \"'x';\"\n" + one_noop());
+  w.push("params: {\"!p<array<long>>\": \"'x';\"}\n" + one_noop());
   CHECK(said(w.start_with(w.start_order())) == "INTERNAL_ERROR");
 }
 
@@ -121,9 +121,10 @@ TEST_CASE("params of a workflow can ask for unique ids and the environment") {
   world w;
   w.options().environment = "prod";
   w.push(R"(
-    "!a<long>": "params.nextUniqueId();"
-    "!b<long>": "params.nextUniqueId();"
-    "!where": "params.getExecutionEnvironment();"
+    params:
+      "!a<long>": "params.nextUniqueId();"
+      "!b<long>": "params.nextUniqueId();"
+      "!where": "params.getExecutionEnvironment();"
     jobs: [job: {id: a, type: noop}])");
   w.start();
   auto params = w.view().at("params");

@@ -244,9 +244,9 @@ TEST_CASE("a condition behind a skipped step finds parameters that were not eval
   world w;
   w.push(R"(
     jobs:
-      - job: {id: a, type: shell, command: work, n: 2, bad: "${nothing}",
+      - job: {id: a, type: shell, command: work, params: {n: 2, bad: "${nothing}"},
               transition: ["IF n == 2 THEN b", "IF n == 3 THEN c"]}
-      - job: {id: b, type: noop, "!p<long>": a__n}
+      - job: {id: b, type: noop, params: {"!p<long>": a__n}}
       - job: {id: c, type: noop})",
          {.retry = {{"a", no_retry}}});
   w.start();
@@ -310,7 +310,7 @@ TEST_CASE("a skip of a subworkflow step stops the child") {
   w.push(one_job(), {.workflow = "child"});
   w.push(R"(
     jobs:
-      - subworkflow: {id: sub, subworkflow_id: child, transition: [after]}
+      - subworkflow: {id: sub, workflow_id: child, transition: [after]}
       - job: {id: after, type: noop})");
   w.start();
   CHECK(w.skip("sub") == "#1 SKIPPED");

@@ -26,7 +26,7 @@ std::string two_branches(const std::string& more) {
 const beyond_yaml fatal_b{.retry = {{"b", R"({"error_retry_limit": 0})"}}};
 
 const std::string branching = R"(
-    p: 15
+    params: {p: 15}
     jobs:
       - job: {id: j1, type: noop, transition: [j2]}
       - job: {id: j2, type: noop, transition: [j3]}
@@ -66,7 +66,7 @@ TEST_CASE("a sleep whose length is no number fails and says so") {
 TEST_CASE("a sleep takes its length from a param") {
   world w;
   w.push(R"(
-    nap: 60
+    params: {nap: 60}
     jobs:
       - job: {id: a, type: sleep, sleep_seconds: "${nap}"})");
   w.start();
@@ -172,7 +172,7 @@ TEST_CASE("B20: a parameter that cannot be evaluated fails the run, whatever the
   world w;
   w.push(R"(
     jobs:
-      - job: {id: a, type: noop, failure_mode: ignore_failure, p: "${missing}", transition: [b]}
+      - job: {id: a, type: noop, failure_mode: ignore_failure, params: {p: "${missing}"}, transition: [b]}
       - job: {id: b, type: noop})");
   w.start();
   CHECK(w.steps() == "a#1 INTERNALLY_FAILED, b NC");
@@ -210,8 +210,8 @@ TEST_CASE("B23: a reported output is seen by the steps behind") {
   world w;
   w.push(R"(
     jobs:
-      - job: {id: a, type: shell, command: work, p: 1, transition: ["IF p > 5 THEN b"]}
-      - job: {id: b, type: noop, q: "got ${a__p}"})");
+      - job: {id: a, type: shell, command: work, params: {p: 1}, transition: ["IF p > 5 THEN b"]}
+      - job: {id: b, type: noop, params: {q: "got ${a__p}"}})");
   w.start();
   w.done("a", 1, R"({"p": 7})");
   CHECK(w.step_param("a", "p") == "7");
@@ -221,7 +221,7 @@ TEST_CASE("B23: a reported output is seen by the steps behind") {
 
 TEST_CASE("B23: an output of another type than the step defines fails it") {
   world w;
-  w.push(one_job("p: 1"));
+  w.push(one_job("params: {p: 1}"));
   w.start();
   w.done("a", 1, R"({"p": "some text"})");
   CHECK(w.attempts("a") == "#1 INTERNALLY_FAILED");
@@ -320,7 +320,7 @@ TEST_CASE("where a condition cannot be evaluated, the results of those before it
   world w;
   w.push(R"(
     jobs:
-      - job: {id: a, type: noop, n: 1, transition: ["IF n == 1 THEN b", "IF n / 0 == 1 THEN c"]}
+      - job: {id: a, type: noop, params: {n: 1}, transition: ["IF n == 1 THEN b", "IF n / 0 == 1 THEN c"]}
       - job: {id: b, type: noop}
       - job: {id: c, type: noop})");
   w.start();

@@ -4,6 +4,7 @@
 #include "runtime/params/iso_dates.hpp"
 #include "runtime/params/references.hpp"
 #include "test/scenario/support/world.hpp"
+#include "test/scenario/support/yaml_format.hpp"
 
 /// The environment variables of code in the strict format.
 namespace tutti::scenario {
@@ -12,7 +13,7 @@ namespace {
 
 engine::push_definition strict_push(const std::string& keys, const std::string& id = "wf") {
   auto request
-    = dsl::read_workflow("{tutti: 1, workflow: {id: " + id + ", owner: tester, " + keys + "}}");
+    = dsl::read_workflow("{tutti: 2, workflow: {id: " + id + ", owner: tester, " + keys + "}}");
   REQUIRE_MESSAGE(request, (request ? std::string{} : request.error().message));
   return {*std::move(request), {"tester", {}, false}};
 }
@@ -95,6 +96,7 @@ TEST_CASE("the built-in variables of strict code follow the params of the start"
 }
 
 TEST_CASE("code in Maestro's format gets no built-in variables") {
+  const maestro_format format;
   world w;
   w.push(one_job());
   w.start();

@@ -15,8 +15,7 @@ namespace {
 std::string parent_of(const std::string& child, const std::string& more = "") {
   return R"(
     run_strategy: parallel
-    p: 7
-    ok: false
+    params: {p: 7, ok: false}
     jobs:
       - subworkflow: {id: s, workflow_id: )"
          + child + ", version: latest, transition: [after]" + (more.empty() ? "" : ", " + more)
@@ -210,10 +209,10 @@ TEST_CASE("G8: a workflow that runs itself ends at the limit of depth") {
 
 TEST_CASE("G9: a child gets the params of the run and of the step") {
   world w;
-  w.push("q: none\nrun_strategy: parallel\njobs: [job: {id: a, type: noop, out: \"${q} ${p} "
-         "${workflow_id}\"}]",
+  w.push("params: {q: none}\nrun_strategy: parallel\njobs: [job: {id: a, type: noop, params: {out: \"${q} ${p} "
+         "${workflow_id}\"}}]",
          {.workflow = "child"});
-  w.push(parent_of("child", "q: \"from ${p}\""));
+  w.push(parent_of("child", "params: {q: \"from ${p}\"}"));
   w.start();
   CHECK(w.step_param("a", "out", child()) == R"("from 7 7 wf")");
   auto params = w.view(child()).at("params").as_object();
@@ -225,9 +224,9 @@ TEST_CASE("G9: a child gets the params of the run and of the step") {
 
 TEST_CASE("G9: with explicit_params it gets those of the step only") {
   world w;
-  w.push("q: none\np: 1\njobs: [job: {id: a, type: noop, out: \"${q} ${p} ${workflow_id}\"}]",
+  w.push("params: {q: none, p: 1}\njobs: [job: {id: a, type: noop, params: {out: \"${q} ${p} ${workflow_id}\"}}]",
          {.workflow = "child"});
-  w.push(parent_of("child", "q: \"from ${p}\", explicit_params: true"));
+  w.push(parent_of("child", "params: {q: \"from ${p}\"}, explicit_params: true"));
   w.start();
   CHECK(w.step_param("a", "out", child()) == R"("from 7 1 child")");
   CHECK(w.view(child()).at("run_params").as_object().size() == 1);
@@ -238,10 +237,10 @@ TEST_CASE("G10: a restart goes on with the child where it ended") {
   w.push(R"(
     run_strategy: parallel
     dag: sequential
-    ok: false
+    params: {ok: false}
     jobs:
       - job: {id: a, type: noop}
-      - job: {id: b, type: shell, command: "${ok}"})",
+      - job: {id: b, type: shell, command: work, params: {seen: $ok}})",
          {.workflow = "child"});
   w.push(parent_of("child"));
   w.start();
@@ -255,7 +254,7 @@ TEST_CASE("G10: a restart goes on with the child where it ended") {
   CHECK(said(w.restart_with(order)) == "CREATED");
   CHECK(w.steps() == "s#1 RUNNING, after NC");
   CHECK(w.steps(child(1, 2)) == "b#1 STARTING");
-  CHECK(w.step_param("b", "command", child(1, 2)) == R"("true")");
+  CHECK(w.step_param("b", "seen", child(1, 2)) == "true");
   CHECK(artifact(w).at("subworkflow_run_id") == 2);
   w.done("b", child(1, 2));
   CHECK(w.run() == "SUCCEEDED");
@@ -348,7 +347,7 @@ TEST_CASE("G14: without such a workflow the step fails") {
 
 TEST_CASE("G14: params of the child that cannot be evaluated fail the step") {
   world w;
-  w.push("\"!x\": nothing + 1\njobs: [job: {id: a, type: noop}]", {.workflow = "child"});
+  w.push("params: {\"!x\": nothing + 1}\njobs: [job: {id: a, type: noop}]", {.workflow = "child"});
   w.push(parent_of("child"));
   w.start();
   CHECK(w.steps() == "s#1 FATALLY_FAILED, after NC");
@@ -358,7 +357,7 @@ TEST_CASE("G14: params of the child that cannot be evaluated fail the step") {
 TEST_CASE("a subworkflow in a foreach runs once for each iteration") {
   world w;
   w.push(
-    "i: 0\nrun_strategy: parallel\njobs: [job: {id: a, type: noop, out: \"${i} ${workflow_id}\"}]",
+    "params: {i: 0}\nrun_strategy: parallel\njobs: [job: {id: a, type: noop, params: {out: \"${i} ${workflow_id}\"}}]",
     {.workflow = "child"});
   w.push(R"(
     jobs:
@@ -391,8 +390,8 @@ TEST_CASE("the overview of a loop has the data of the workflow with the loop") {
 
 TEST_CASE("a template step runs the workflow that its sub_type names, with its own params") {
   world w;
-  w.push("p: 1\nq: 2\njobs: [job: {id: a, type: noop, out: \"${p} ${q}\"}]", {.workflow = "child"});
-  auto request = definition("p: 7\njobs: [job: {id: s, type: noop, q: \"${p}\"}]");
+  w.push("params: {p: 1, q: 2}\njobs: [job: {id: a, type: noop, params: {out: \"${p} ${q}\"}}]", {.workflow = "child"});
+  auto request = definition("params: {p: 7}\njobs: [job: {id: s, type: noop, params: {q: \"${p}\"}}]");
   auto& step = request.workflow.steps.front();
   step.kind = model::step_kind::template_;
   step.type = model::step_type::template_;

@@ -227,9 +227,7 @@ TEST_CASE("the history of a template starts with the version of an older release
   const auto history = [&] {
     return read_template_history(w.reader().of(template_entity("t")), "t", "default").value();
   };
-  w.protocol = [] { return 5; };
-  store_jobs(w, saying("old"));
-  w.protocol = nullptr;
+  w.load_snapshot("protocol-5-template"); // One version of `t`.
   store_jobs(w, saying("new"));
   store_jobs(w, saying("new"));
   CHECK(history().size() == 2);

@@ -1,5 +1,6 @@
 #include "runtime/engine/entities/step/entity.hpp"
 #include "test/scenario/support/world.hpp"
+#include "test/scenario/support/yaml_format.hpp"
 
 /// What steps see of other steps after retries, restarts and skips.
 using namespace tutti;
@@ -12,10 +13,10 @@ namespace {
 std::string reader_behind_a(const std::string& seen) {
   return R"(
     jobs:
-      - job: {id: a, type: shell, command: work, who: old, transition: [b]}
+      - job: {id: a, type: shell, command: work, params: {who: old}, transition: [b]}
       - job: {id: slow, type: shell, command: work}
-      - job: {id: b, type: noop, seen: ")"
-         + seen + "\"}";
+      - job: {id: b, type: noop, params: {seen: ")"
+         + seen + "\"}}";
 }
 
 const std::string reader_behind_loop = R"~(
@@ -27,14 +28,14 @@ const std::string reader_behind_loop = R"~(
           failure_mode: IGNORE_FAILURE
           loop_params: {i: [1, 2, 3]}
           jobs: [job: {id: s, type: shell, command: work}]
-      - job: {id: b, type: noop, "!all<array<long>>": "params.getFromForeach('f', 's', 'n')"})~";
+      - job: {id: b, type: noop, params: {"!all<array<long>>": "params.getFromForeach('f', 's', 'n')"}})~";
 
 const std::string reader_behind_child = R"~(
     dag: sequential
     jobs:
       - job: {id: first, type: shell, command: work}
       - subworkflow: {id: s, workflow_id: child}
-      - job: {id: b, type: noop, "!n<long>": "params.getFromSubworkflow('s', 'a', 'n')"})~";
+      - job: {id: b, type: noop, params: {"!n<long>": "params.getFromSubworkflow('s', 'a', 'n')"}})~";
 
 void succeed_with_child(world& w) {
   w.push(one_job(), {.workflow = "child"});
@@ -76,7 +77,7 @@ TEST_CASE("a while goes on with the values of a step that was restarted in place
           loop_params: {page: 1}
           condition: page < 5
           jobs:
-            - job: {id: a, type: shell, command: work, page: 1}
+            - job: {id: a, type: shell, command: work, params: {page: 1}}
             - job: {id: slow, type: shell, command: work})");
   w.start();
   const run_at round{
@@ -109,8 +110,8 @@ TEST_CASE("a restarted iteration keeps the values of steps that it does not repe
           id: f
           loop_params: {i: [1]}
           dag: sequential
-          jobs: [job: {id: s, type: noop, n: 4}, job: {id: t, type: shell, command: work}]
-      - job: {id: b, type: noop, "!all<array<long>>": "params.getFromForeach('f', 's', 'n')"})~");
+          jobs: [job: {id: s, type: noop, params: {n: 4}}, job: {id: t, type: shell, command: work}]
+      - job: {id: b, type: noop, params: {"!all<array<long>>": "params.getFromForeach('f', 's', 'n')"}})~");
   w.start();
   w.kill();
   w.restart();
@@ -143,7 +144,7 @@ TEST_CASE("a matched or bypassed signal stays so over restarts of other steps") 
   world w;
   w.push(R"~(
     jobs:
-      - job: {id: a, type: shell, command: work, "!n<long>": "params.getFromSignalDependency('0', 'n')"}
+      - job: {id: a, type: shell, command: work, params: {"!n<long>": "params.getFromSignalDependency('0', 'n')"}}
       - job: {id: z, type: shell, command: work})~",
          {.dependencies = {{"a", R"([{"name": "s"}, {"name": "never"}])"}}});
   w.start();
@@ -160,7 +161,8 @@ TEST_CASE("a matched or bypassed signal stays so over restarts of other steps") 
 
 TEST_CASE("a restart waits for a missing signal by its own params") {
   world w;
-  w.push("table: typo\n" + one_noop(), {.dependencies = {{"a", R"([{"name": "${table}"}])"}}});
+  w.push("params: {table: typo}\n" + one_noop(),
+         {.dependencies = {{"a", R"([{"name": "${table}"}])"}}});
   w.start();
   w.stop();
   w.restart(run_policy::restart_from_incomplete, {},
@@ -173,16 +175,17 @@ TEST_CASE("calls and pods get the step's own param, not the workflow's of that n
   world w;
   w.options().kubernetes = true;
   w.push(R"(
-    table: prod
+    params: {table: prod}
     jobs:
-      - job: {id: a, type: http, http: {url: "http://example.test/$table"}, table: scratch}
-      - job: {id: b, type: kubernetes, table: scratch, kubernetes: {image: x, env: {T: "/$table"}}})");
+      - job: {id: a, type: http, http: {url: "http://example.test/$table"}, params: {table: scratch}}
+      - job: {id: b, type: kubernetes, params: {table: scratch}, kubernetes: {image: x, env: {T: "/$table"}}})");
   w.start();
   CHECK(w.step_param("a", "http").find("/scratch") != std::string::npos);
   CHECK(w.step_param("b", "kubernetes").find("/scratch") != std::string::npos);
 }
 
-TEST_CASE("a script in a while gets the loop value, not the next one that is written below") {
+TEST_CASE("in Maestro's format, a script gets the loop value, not the next one written below it") {
+  const maestro_format format;
   world w;
   w.push(R"(
     jobs:
@@ -213,12 +216,11 @@ namespace {
 /// Runs up to `b`, whose param `files` has so many bytes and hides one of the workflow.
 void hand_on_files(world& w, std::size_t bytes, const std::string& script) {
   w.push(R"(
-    files: everything
-    env: prod
+    params: {files: everything, region: eu}
     dag: sequential
     jobs:
       - job: {id: a, type: shell, command: work}
-      - job: {id: b, type: shell, files: "${files@a}", script: ')"
+      - job: {id: b, type: shell, params: {files: "${files@a}"}, script: ')"
          + script + "'}");
   w.start();
   w.done("a", {}, R"({"files": ")" + std::string(bytes, 'x') + "\"}");
@@ -232,16 +234,16 @@ const launch_job& job_of_b(const world& w) {
 
 TEST_CASE("a long param is a variable as far as Linux allows") {
   world w;
-  hand_on_files(w, 131'000, "echo $$files");
+  hand_on_files(w, 131'000, "echo $files");
   const auto* files = job_of_b(w).env.find("files");
   REQUIRE(files);
   CHECK(files->size() == 131'000);
-  CHECK(job_of_b(w).env.contains("env"));
+  CHECK(job_of_b(w).env.contains("region"));
 }
 
 TEST_CASE("a script that reads a variable that is too long fails before it runs") {
   world w;
-  hand_on_files(w, 131'070, "echo $${files}");
+  hand_on_files(w, 131'070, "echo ${files}");
   CHECK(w.attempts("b") == "#1 FATALLY_FAILED");
   CHECK(w.step_tells("b", "Param [files] is too long"));
   CHECK(w.jobs.empty());
@@ -249,7 +251,7 @@ TEST_CASE("a script that reads a variable that is too long fails before it runs"
 
 TEST_CASE("a param that is too long for a variable is in the file and uncovers no other value") {
   world w;
-  hand_on_files(w, 200'000, "files=$$(jq .files $$TUTTI_PARAMS); echo $$files");
+  hand_on_files(w, 200'000, "files=$(jq .files $TUTTI_PARAMS); echo $files");
   CHECK(!job_of_b(w).env.contains("files"));
   CHECK(job_of_b(w).params_json.size() > 200'000);
   CHECK(w.step_tells("b", "Param [files] is too long"));
@@ -258,8 +260,8 @@ TEST_CASE("a param that is too long for a variable is in the file and uncovers n
 TEST_CASE("a script that reads a long range as a variable fails before it runs") {
   world w;
   w.push(R"~(
-    "!ids<array<long>>": "Util.intsBetween(1000000000, 1000020000, 1)"
-    jobs: [job: {id: b, type: shell, script: "echo $$ids"}])~");
+    params: {"!ids<array<long>>": "Util.intsBetween(1000000000, 1000020000, 1)"}
+    jobs: [job: {id: b, type: shell, script: "echo $ids"}])~");
   w.start();
   CHECK(w.attempts("b") == "#1 FATALLY_FAILED");
   CHECK(w.step_tells("b", "Param [ids] is too long"));
@@ -268,8 +270,8 @@ TEST_CASE("a script that reads a long range as a variable fails before it runs")
 TEST_CASE("an empty param of a notebook step hides that of the workflow") {
   world w;
   w.push(R"(
-    table: prod
-    jobs: [job: {id: b, type: notebook, table: "", notebook: {input_path: n.ipynb}}])");
+    params: {table: prod}
+    jobs: [job: {id: b, type: notebook, params: {table: ""}, notebook: {input_path: n.ipynb}}])");
   w.start();
   CHECK(job_of_b(w).params_json.find(R"("table":"")") != std::string::npos);
 }

@@ -28,8 +28,8 @@ std::string loop_to(int end, const std::string& body, const std::string& more = 
       - job: {id: after, type: noop})";
 }
 
-const std::string count_up = R"(- job: {id: s, type: noop, "!i<long>": "i + 1"})";
-const std::string work = R"(- job: {id: s, type: shell, command: work, "!i<long>": "i + 1"})";
+const std::string count_up = R"(- job: {id: s, type: noop, params: {"!i<long>": "i + 1"}})";
+const std::string work = R"(- job: {id: s, type: shell, command: work, params: {"!i<long>": "i + 1"}})";
 
 boost::json::object artifact(const world& w, const run_at& of = {}) {
   return w.artifact("w", "maestro_while", of);
@@ -55,7 +55,7 @@ TEST_CASE("F1: iterations run one after the other, each with the values of the o
           id: w
           condition: i <= 20200105
           loop_params: {i: 20200101}
-          jobs: [job: {id: s, type: noop, "!i<long>": "i + 1"}])");
+          jobs: [job: {id: s, type: noop, params: {"!i<long>": "i + 1"}}])");
   w.start();
   CHECK(w.run() == "SUCCEEDED");
   CHECK(values(w) == R"({"i":[20200101,20200102,20200103,20200104,20200105,20200106]})");
@@ -75,7 +75,7 @@ TEST_CASE("F1: an iteration has its loop params, its index and a true condition"
   world w;
   w.push(loop_to(
     3,
-    R"(- job: {id: s, type: noop, "!i<long>": "i + 1", out: "${i} ${loop_index} ${condition} ${workflow_id}"})"));
+    R"(- job: {id: s, type: noop, params: {"!i<long>": "i + 1", out: "${i} ${loop_index} ${condition} ${workflow_id}"}})"));
   w.start();
   CHECK(w.step_param("s", "out", iteration(w, 2)) == R"("2 1 true wf")");
   auto run = w.view(iteration(w, 2));
@@ -116,8 +116,8 @@ TEST_CASE("F4: of two steps with a value, the one that begins last counts") {
           condition: i < 100
           loop_params: {i: 1}
           jobs:
-            - job: {id: late, type: noop, "!i<long>": "i * 10"}
-            - job: {id: early, type: noop, "!i<long>": "i + 1", transition: [late]})");
+            - job: {id: late, type: noop, params: {"!i<long>": "i * 10"}}
+            - job: {id: early, type: noop, params: {"!i<long>": "i + 1"}, transition: [late]})");
   w.start();
   CHECK(values(w) == R"({"i":[1,10,100]})");
 }
@@ -212,7 +212,7 @@ TEST_CASE("F6: values of steps that a restarted iteration does not repeat are ke
           loop_params: {i: 0}
           dag: sequential
           jobs:
-            - job: {id: s, type: noop, "!i<long>": "i + 1"}
+            - job: {id: s, type: noop, params: {"!i<long>": "i + 1"}}
             - job: {id: t, type: shell, command: work})");
   w.start();
   w.kill(iteration(w, 1));
@@ -252,13 +252,13 @@ TEST_CASE("F6: a loop that has succeeded begins anew when its step is restarted"
 TEST_CASE("F6: behind an iteration that succeeded a restart asks the condition again") {
   world w;
   w.push(R"(
-    end: "3"
+    params: {end: "3"}
     jobs:
       - while:
           id: w
           condition: "if (i == 2 && end == '3') throw 'not yet'; i < 3;"
           loop_params: {i: 0}
-          jobs: [job: {id: s, type: noop, "!i<long>": "i + 1"}])");
+          jobs: [job: {id: s, type: noop, params: {"!i<long>": "i + 1"}}])");
   w.start();
   REQUIRE(w.run() == "FAILED");
   restart_instance order;
@@ -280,7 +280,7 @@ TEST_CASE("F7: a loop that was never reached begins with its first iteration in 
           id: w
           condition: i < 2
           loop_params: {i: 0}
-          jobs: [job: {id: s, type: noop, "!i<long>": "i + 1"}])");
+          jobs: [job: {id: s, type: noop, params: {"!i<long>": "i + 1"}}])");
   w.start();
   w.kill();
   w.restart();
@@ -358,7 +358,7 @@ TEST_CASE("a while in a foreach, and a foreach in a while") {
                       id: g
                       ranges: {k: {from: 0, to: 2}}
                       jobs: [job: {id: s, type: noop}]
-                  - job: {id: t, type: noop, "!i<long>": "i + 1"})");
+                  - job: {id: t, type: noop, params: {"!i<long>": "i + 1"}})");
   w.start();
   CHECK(w.run() == "SUCCEEDED");
   CHECK(w.leaf_count() == 18);

@@ -106,9 +106,10 @@ std::string loop_over(const std::string& stores) {
 
 TEST_CASE("a retry and a restart with the same inputs get the external id") {
   worker_world w;
-  w.start_job("label: '${tries}/${day}', tries: 'try ${step_attempt_id} ${step_instance_uuid}', "
-              "'!run<long>': \"params.getFromInstance('workflow_run_id')\"",
-              "day: mon");
+  w.start_job(
+    "params: {label: '${tries}/${day}', tries: 'try ${step_attempt_id} ${step_instance_uuid}', "
+    "'!run<long>': \"params.getFromInstance('workflow_run_id')\"}",
+    "params: {day: mon}");
   CHECK(w.accepts(report_status::user_failed, "app-1"));
   w.pass(600);
   CHECK(w.offer().job.attempt == 2);
@@ -121,7 +122,7 @@ TEST_CASE("a retry and a restart with the same inputs get the external id") {
 
 TEST_CASE("a restart with other params does not get the external id, and names it") {
   worker_world w;
-  w.start_job({}, "day: mon");
+  w.start_job({}, "params: {day: mon}");
   CHECK(w.accepts(report_status::fatally_failed, "app-1"));
   REQUIRE(w.restart(run_policy::restart_from_beginning, {},
                     R"({"day": {"type": "STRING", "value": "tue"}})")
@@ -142,7 +143,8 @@ TEST_CASE("a step with another type does not get the external id") {
 
 TEST_CASE("a retry whose params have new values does not get the external id") {
   worker_world w;
-  w.start_job("'!until<long>': 'System.currentTimeMillis()', label: 'try ${step_attempt_id}'");
+  w.start_job(
+    "params: {'!until<long>': 'System.currentTimeMillis()', label: 'try ${step_attempt_id}'}");
   CHECK(w.accepts(report_status::user_failed, "app-1"));
   w.pass(600);
   CHECK(w.offer().job.attempt == 2);
@@ -165,14 +167,14 @@ TEST_CASE("only an iteration that keeps its value gets its external id") {
 
 TEST_CASE("an external id that was stored without a digest goes to the same work only") {
   worker_world w;
-  w.start_job("table: orders");
+  w.start_job("params: {table: orders}");
   CHECK(w.accepts(report_status::fatally_failed, "app-1"));
   w.drop_digest();
   REQUIRE(w.restart() == "CREATED");
   CHECK(w.offer().job.external_id == "app-1");
   CHECK(w.accepts(report_status::fatally_failed));
   w.drop_digest();
-  w.push_job("table: users");
+  w.push_job("params: {table: users}");
   w.restart_in_latest_version();
   CHECK(w.offer().job.external_id.empty());
 }

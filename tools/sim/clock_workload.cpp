@@ -28,7 +28,7 @@ class clock_workload final : public feature {
 public:
   explicit clock_workload(feature_context context) : feature(std::move(context)) {
     // The times of an outage are made up for, but not by a leader that is hours ahead.
-    auto request = dsl::read_workflow(R"(tutti: 1
+    auto request = dsl::read_workflow(R"(tutti: 2
 workflow: {id: clocks, owner: sim, run_strategy: parallel, schedule: "0/10 * * * * ?", catchup: 1h,
   timeout: 1h, jobs: [job: {id: a, type: sleep, sleep_seconds: 20}]})")
                      .value();

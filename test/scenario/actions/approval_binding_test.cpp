@@ -32,7 +32,7 @@ TEST_CASE("a restart with other params asks again, and says why") {
   CHECK(w.shown("params") == R"({"amount":999})");
   CHECK_FALSE(w.has_job("pay"));
   w.approve();
-  CHECK(w.step_param("pay", "seen") == R"("999")");
+  CHECK(w.step_param("pay", "seen") == "999");
 }
 
 TEST_CASE("a restart cannot give an approved run another date") {
@@ -46,7 +46,7 @@ TEST_CASE("a restart cannot give an approved run another date") {
 TEST_CASE("a restart in another version asks again") {
   binding_world w;
   w.fail_approved_payment();
-  w.push(bound_chain(bound_gate() + bound_shell("pay", "fixed: true")));
+  w.push(bound_chain(bound_gate() + bound_shell("pay", {}, "fixed: true")));
   REQUIRE(w.restart_in("latest") == "CREATED");
   CHECK(w.tells("because the version has changed from 1 to 2"));
   CHECK(w.shown("workflow_version_id") == "2");
@@ -109,8 +109,8 @@ TEST_CASE("an override is shown to the approver, and dropping it asks again") {
 
 TEST_CASE("a side branch that runs again makes the approval ask, and its outputs are shown") {
   binding_world w;
-  w.begin("amount: 100\njobs: [" + bound_gate("transition: [pay]")
-          + bound_shell("rate", "fx: 1, transition: [pay]") + bound_shell("pay") + "]");
+  w.begin("params: {amount: 100}\njobs: [" + bound_gate("transition: [pay]")
+          + bound_shell("rate", "transition: [pay]", "fx: 1") + bound_shell("pay") + "]");
   w.done("rate", {}, R"({"fx": 2})");
   CHECK(w.shown("upstream").find(R"("outputs":{"fx":2})") != std::string::npos);
   w.approve();
@@ -123,8 +123,8 @@ TEST_CASE("a side branch that runs again makes the approval ask, and its outputs
 
 TEST_CASE("the restart of an unrelated step keeps the answer, and wakes no approved step") {
   binding_world w;
-  const auto jobs = "amount: 100\njobs: [" + bound_gate("transition: [pay]") + bound_shell("pay")
-                    + bound_shell("other") + "]";
+  const auto jobs = "params: {amount: 100}\njobs: [" + bound_gate("transition: [pay]")
+                    + bound_shell("pay") + bound_shell("other") + "]";
   w.begin(jobs);
   w.approve();
   w.kill_step("pay");
@@ -148,8 +148,8 @@ TEST_CASE("the restart of an unrelated step keeps the answer, and wakes no appro
 
 TEST_CASE("a skip asks again only if it replaces a value that another step reads") {
   binding_world w;
-  w.begin(bound_chain(bound_gate() + bound_shell("note") + bound_shell("rate", "fx: 1")
-                      + bound_shell("pay", "at: '${fx@rate}'")));
+  w.begin(bound_chain(bound_gate() + bound_shell("note") + bound_shell("rate", {}, "fx: 1")
+                      + bound_shell("pay", {}, "at: '${fx@rate}'")));
   w.approve();
   CHECK(w.skip("note") == "#1 SKIPPED");
   CHECK(w.skip("rate") == "400");
@@ -161,7 +161,7 @@ TEST_CASE("a skip asks again only if it replaces a value that another step reads
 
 TEST_CASE("a run in progress retries an approved step, but takes no override for it") {
   binding_world w;
-  w.begin("amount: 100\njobs: [" + bound_gate("transition: [pay]") + bound_shell("pay")
+  w.begin("params: {amount: 100}\njobs: [" + bound_gate("transition: [pay]") + bound_shell("pay")
           + bound_shell("other") + "]");
   w.approve();
   w.kill_step("pay");
@@ -172,8 +172,8 @@ TEST_CASE("a run in progress retries an approved step, but takes no override for
 // -- kept results ---------------------------------------------------------------------------------
 
 TEST_CASE("no kept output of other params reaches a step after the approval") {
-  const auto calc = bound_shell("calc", "total: 0");
-  const auto pay = bound_shell("pay", "sum: '${total@calc}'");
+  const auto calc = bound_shell("calc", {}, "total: 0");
+  const auto pay = bound_shell("pay", {}, "sum: '${total@calc}'");
   const auto before = bound_chain(calc + bound_gate() + pay);
   const auto after = bound_chain(bound_gate() + calc + pay);
   for (const auto is_upstream : {false, true}) {
@@ -218,7 +218,7 @@ TEST_CASE("no approved step follows a step that has used other params, whatever 
 
 TEST_CASE("a branch that other params or conditions chose does not continue") {
   const auto with_limit = [](const std::string& limit) {
-    return "amount: 100\njobs: ["
+    return "params: {amount: 100}\njobs: ["
            + bound_gate("transition: ['IF amount > " + limit + " THEN big', 'OTHERWISE prepare']")
            + bound_plain("prepare", "transition: [pay]") + bound_shell("pay") + bound_shell("big")
            + "]";
@@ -237,8 +237,8 @@ TEST_CASE("a branch that other params or conditions chose does not continue") {
 
 TEST_CASE("the description of a deciding step does not keep a run from restarting") {
   const auto with_keys = [](const std::string& keys) {
-    return bound_chain(bound_shell("risk", "score: 99, " + keys)
-                       + bound_gate("if: risk__score > 50") + bound_shell("pay"));
+    return bound_chain(bound_shell("risk", keys, "score: 99") + bound_gate("if: risk__score > 50")
+                       + bound_shell("pay"));
   };
   binding_world w;
   w.begin(with_keys(""));
@@ -253,9 +253,9 @@ TEST_CASE("the description of a deciding step does not keep a run from restartin
 
 TEST_CASE("an iteration passes on no kept output of other params") {
   binding_world w;
-  w.begin(bound_chain(
-    bound_gate()
-    + bound_loop(bound_shell("calc", "total: 0") + bound_shell("pay", "sum: '${total@calc}'"))));
+  w.begin(bound_chain(bound_gate()
+                      + bound_loop(bound_shell("calc", {}, "total: 0")
+                                   + bound_shell("pay", {}, "sum: '${total@calc}'"))));
   w.approve();
   w.done("calc", w.item(1));
   w.stop();
@@ -266,8 +266,8 @@ TEST_CASE("an iteration passes on no kept output of other params") {
 TEST_CASE("no kept output of the earlier answer reaches a step after the approval") {
   binding_world w;
   w.begin(bound_chain(bound_gate({}, "inputs: {sum: {type: integer, default: 5}}")
-                      + bound_shell("calc", "total: '${sum@ok}'")
-                      + bound_shell("pay", "sum: '${total@calc}'")));
+                      + bound_shell("calc", {}, "total: '${sum@ok}'")
+                      + bound_shell("pay", {}, "sum: '${total@calc}'")));
   w.approve();
   w.done("calc");
   w.done("pay");
@@ -278,7 +278,7 @@ TEST_CASE("no kept output of the earlier answer reaches a step after the approva
 
 TEST_CASE("a branch that the earlier answer chose does not continue under a new one") {
   binding_world w;
-  w.begin("amount: 100\njobs: ["
+  w.begin("params: {amount: 100}\njobs: ["
           + bound_gate(R"(transition: ["IF ok__send THEN prepare", "OTHERWISE cancel"])",
                        "inputs: {send: {type: boolean, default: true}}")
           + bound_plain("prepare", "transition: [pay]") + bound_shell("pay") + bound_shell("cancel")
@@ -349,7 +349,7 @@ TEST_CASE("an older version does not lead around a new approval or other approve
   REQUIRE(w.restart_in("active") == "CREATED");
   w.reject();
   CHECK(w.restart_in("1") == "400");
-  w.push(bound_chain(bound_gate({}, "approvers: [ana]") + bound_shell("pay", "fixed: true")));
+  w.push(bound_chain(bound_gate({}, "approvers: [ana]") + bound_shell("pay", {}, "fixed: true")));
   REQUIRE(w.restart() == "CREATED");
   w.reject();
   w.push(bound_chain(bound_gate({}, "approvers: [bo]") + bound_shell("pay")));
@@ -359,17 +359,17 @@ TEST_CASE("an older version does not lead around a new approval or other approve
 TEST_CASE("an older version does not lead around a changed threshold, timeout or deciding step") {
   const auto pay = bound_shell("pay");
   const auto with_limit = [&](const std::string& limit) {
-    return "limit: " + limit + "\n" + bound_chain(bound_gate("if: amount > limit") + pay);
+    return bound_chain(bound_gate("if: amount > limit") + pay, "limit: " + limit);
   };
   const auto with_approver = [&](const std::string& user) {
-    return "who: " + user + "\n" + bound_chain(bound_gate({}, "approvers: [$who]") + pay);
+    return bound_chain(bound_gate({}, "approvers: [$who]") + pay, "who: " + user);
   };
   const auto with_timeout = [&](const std::string& timeout) {
     return bound_chain(bound_gate({}, "on_timeout: approve, timeout: " + timeout) + pay);
   };
   const auto with_score = [&](const std::string& score) {
-    return bound_chain(bound_shell("risk", "score: " + score) + bound_gate("if: risk__score > 50")
-                       + pay);
+    return bound_chain(bound_shell("risk", {}, "score: " + score)
+                       + bound_gate("if: risk__score > 50") + pay);
   };
   for (const auto& [older, current] : {std::pair{with_limit("1000"), with_limit("10")},
                                        {with_approver("bo"), with_approver("fin")},
@@ -378,7 +378,7 @@ TEST_CASE("an older version does not lead around a changed threshold, timeout or
     binding_world w;
     w.begin(older);
     w.stop();
-    w.push("unrelated: 1\n" + older);
+    w.push(std::string{older}.insert(older.find("amount: 100"), "unrelated: 1, "));
     REQUIRE(w.restart(run_policy::restart_from_beginning) == "CREATED");
     w.stop();
     w.push(current);
@@ -420,7 +420,7 @@ TEST_CASE("params for an iteration of an approved loop are shown to the approver
 
 TEST_CASE("a subworkflow in progress takes no override under its parent's approval") {
   binding_world w;
-  w.push("amount: 0\njobs: [" + bound_shell("pay") + bound_shell("other") + "]",
+  w.push("params: {amount: 0}\njobs: [" + bound_shell("pay") + bound_shell("other") + "]",
          {.workflow = "child"});
   w.begin(bound_chain(bound_gate() + "subworkflow: {id: c, workflow_id: child}"));
   w.approve();
@@ -491,7 +491,8 @@ TEST_CASE("a request replaces the unanswered ones for other values") {
 
 TEST_CASE("a loop asks again before a success hook gets another amount") {
   binding_world w;
-  w.begin("amount: 100\non_success: {job: {type: shell, command: work, seen: $amount}}\njobs: ["
+  w.begin("params: {amount: 100}\non_success: {job: {type: shell, command: work, params: {seen: "
+          "$amount}}}\njobs: ["
           + bound_loop(bound_gate()) + bound_plain("side") + "]");
   w.approve(w.item(1));
   w.approve(w.item(2));
@@ -502,8 +503,9 @@ TEST_CASE("a loop asks again before a success hook gets another amount") {
 
 TEST_CASE("a side branch that a success hook reads runs again only with a new answer") {
   binding_world w;
-  w.begin("amount: 100\non_success: {job: {type: shell, command: work, seen: $rate__fx}}\njobs: ["
-          + bound_gate() + bound_plain("rate", "fx: 1") + bound_plain("side") + "]");
+  w.begin("params: {amount: 100}\non_success: {job: {type: shell, command: work, params: {seen: "
+          "$rate__fx}}}\njobs: ["
+          + bound_gate() + bound_plain("rate", "params: {fx: 1}") + bound_plain("side") + "]");
   w.done("rate");
   w.approve();
   w.kill_step("side");

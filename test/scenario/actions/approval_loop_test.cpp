@@ -12,10 +12,10 @@ constexpr auto approving_while = "while: {loop_params: {n: 0}, condition: n < 2"
 
 /// `close` waits for the loop `f`, and for `prep` and `tidy` in a side branch.
 std::string loop_beside_prep(const std::string& loop, const std::string& tidy_keys = {}) {
-  const auto* pay_keys = loop == approving_while ? R"("!n<long>": n + 1)" : "";
-  return "amount: 100\njobs: [" + loop + ", id: f, transition: [close], dag: sequential, jobs: ["
-         + bound_gate() + bound_plain("pay", pay_keys) + "]}, "
-         + bound_shell("prep", "transition: [tidy]")
+  const auto* pay_keys = loop == approving_while ? R"(params: {"!n<long>": n + 1})" : "";
+  return "params: {amount: 100}\njobs: [" + loop
+         + ", id: f, transition: [close], dag: sequential, jobs: [" + bound_gate()
+         + bound_plain("pay", pay_keys) + "]}, " + bound_shell("prep", "transition: [tidy]")
          + "job: {id: tidy, type: noop, transition: [close], " + tidy_keys + "}, "
          + bound_shell("close") + "]";
 }

@@ -15,8 +15,11 @@ inline std::string bound_gate(const std::string& keys = {}, const std::string& s
   return "job: {id: ok, approval: {prompt: Pay $amount, " + settings + "}, " + keys + "}, ";
 }
 
-inline std::string bound_shell(const std::string& id, const std::string& keys = {}) {
-  return "job: {id: " + id + ", type: shell, command: work, seen: $amount, " + keys + "}, ";
+/// It reads the amount. `params` are more of its parameters.
+inline std::string bound_shell(const std::string& id, const std::string& keys = {},
+                               const std::string& params = {}) {
+  return "job: {id: " + id + ", type: shell, command: work, params: {seen: $amount, " + params
+         + "}, " + keys + "}, ";
 }
 
 /// Its result can be kept for another amount.
@@ -28,14 +31,14 @@ inline std::string bound_loop(const std::string& jobs) {
   return "foreach: {id: f, dag: sequential, loop_params: {n: [1, 2]}, jobs: [" + jobs + "]}, ";
 }
 
-inline std::string bound_chain(const std::string& jobs) {
-  return "amount: 100\ndag: sequential\njobs: [" + jobs + "]";
+inline std::string bound_chain(const std::string& jobs, const std::string& params = {}) {
+  return "params: {amount: 100, " + params + "}\ndag: sequential\njobs: [" + jobs + "]";
 }
 
 /// `risk` chooses between the approval before `big`, and `small`.
 inline std::string bound_fork() {
-  return "amount: 100\njobs: ["
-         + bound_plain("risk", R"(score: 0, transition: ["IF risk__score > 50 THEN ok", )"
+  return "params: {amount: 100}\njobs: ["
+         + bound_plain("risk", R"(params: {score: 0}, transition: ["IF risk__score > 50 THEN ok", )"
                                R"("OTHERWISE small"])")
          + bound_gate("transition: [big]") + bound_shell("big") + bound_shell("small") + "]";
 }

@@ -216,13 +216,13 @@ TEST_CASE("a restart uses the version of its plan, whatever is pushed while it w
   world w;
   w.push(failing_bulk_job("run_strategy: last_only"));
   fail_runs(w, 1);
-  w.push(failing_bulk_job("run_strategy: last_only\nfix: 1"));
+  w.push(failing_bulk_job("run_strategy: last_only\nparams: {fix: 1}"));
   const auto old = bulk_plan_json(plan(w, request_for(w, bulk_kind::restart, {1})).value());
   CHECK(old.at("warnings").as_array().size() >= 1);
   CHECK(items(plan(w, request_for(w, bulk_kind::restart, {1}, "7")))
         == "1 failed version_not_found");
   create(w, bulk_kind::restart, {1}, "active");
-  w.push(failing_bulk_job("run_strategy: last_only\nfix: 2"));
+  w.push(failing_bulk_job("run_strategy: last_only\nparams: {fix: 2}"));
   drive(w);
   CHECK(w.view({1, 2}).at("workflow_version_id") == 2);
 }
@@ -242,8 +242,7 @@ TEST_CASE("a bulk stop ends queued runs first, so that none of them starts") {
 TEST_CASE("a subworkflow is left to its parent, and an acknowledgement needs a failure") {
   world w;
   w.push(failing_bulk_job());
-  w.push("jobs: [subworkflow: {id: s, subworkflow_id: wf, subworkflow_version: latest}]\n",
-         {.workflow = "top"});
+  w.push("jobs: [subworkflow: {id: s, workflow_id: wf, version: latest}]\n", {.workflow = "top"});
   w.start("top");
   w.user_error("a", 1);
   w.done("a", w.start());
@@ -260,8 +259,8 @@ TEST_CASE("restarts take turns in a subworkflow whose runs stop one another") {
     CAPTURE(strategy);
     world w;
     w.push(failing_bulk_job("run_strategy: " + strategy));
-    w.push("run_strategy: parallel\njobs: [subworkflow: {id: s, subworkflow_id: wf, "
-           "subworkflow_version: latest}]\n",
+    w.push("run_strategy: parallel\njobs: [subworkflow: {id: s, workflow_id: wf, "
+           "version: latest}]\n",
            {.workflow = "top"});
     for (const auto instance : {1, 2, 3}) {
       w.start("top");
@@ -287,8 +286,7 @@ TEST_CASE("restarts take turns in a subworkflow whose runs stop one another") {
 TEST_CASE("the restarts of a sequential parent take their turns in its queue") {
   world w;
   w.push(failing_bulk_job("run_strategy: first_only"));
-  w.push("jobs: [subworkflow: {id: s, subworkflow_id: wf, subworkflow_version: latest}]\n",
-         {.workflow = "top"});
+  w.push("jobs: [subworkflow: {id: s, workflow_id: wf, version: latest}]\n", {.workflow = "top"});
   auto request = request_for(w, bulk_kind::restart, {1, 2});
   for (auto& target : request.targets) {
     target.workflow_id = "top";
@@ -317,10 +315,10 @@ TEST_CASE("another time of the day is the same date only under a daily schedule"
 
 TEST_CASE("a later run completes a date only with the same defaults, and if the step has run") {
   world w;
-  w.push(failing_bulk_job("region: eu"));
+  w.push(failing_bulk_job("params: {region: eu}"));
   w.user_error("a", start_at(w, first_of_march));
   w.skip("a", start_at(w, first_of_march));
-  w.push(failing_bulk_job("region: us"));
+  w.push(failing_bulk_job("params: {region: us}"));
   w.done("a", start_at(w, first_of_march));
   REQUIRE(w.runs(3) == "FAILED SUCCEEDED SUCCEEDED");
   CHECK(items(plan(w, request_for(w, bulk_kind::restart, {1}))) == "1 pending");
@@ -329,7 +327,7 @@ TEST_CASE("a later run completes a date only with the same defaults, and if the 
 TEST_CASE("a child that its parent does not wait for is reported as not restarted") {
   world w;
   w.push(failing_bulk_job());
-  w.push("jobs: [subworkflow: {id: s, subworkflow_id: wf, subworkflow_version: latest, "
+  w.push("jobs: [subworkflow: {id: s, workflow_id: wf, version: latest, "
          "sync: false}]\n",
          {.workflow = "top"});
   w.start("top");
@@ -382,7 +380,7 @@ TEST_CASE("a restart waits for a run of the same date, and follows only if that 
 
 TEST_CASE("after a bulk restart of all failures, each date and region is loaded as a model says") {
   world w;
-  w.push(failing_bulk_job("run_strategy: parallel\nregion: eu"));
+  w.push(failing_bulk_job("run_strategy: parallel\nparams: {region: eu}"));
   std::mt19937 random{57};
   using work = std::pair<time_ms, std::string>;
   std::map<std::int64_t, work> failures;

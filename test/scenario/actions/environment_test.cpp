@@ -107,7 +107,7 @@ TEST_CASE("a computed subworkflow in a loop is the environment's, and never prod
   w.push(one_job(), {.workflow = "sales.child"});
   const auto before = state_of_workflow(w, "sales.child");
   deploy(w, R"(
-    team: sales
+    params: {team: sales}
     jobs: [foreach: {id: each, ranges: {i: {to: 1}}, jobs: [subworkflow: {id: c, workflow_id: "${team}.child"}]}])");
   w.start(prefix + "sales.wf");
   CHECK(w.run(copy_of()) == "FAILED");
@@ -162,9 +162,9 @@ TEST_CASE("a step stays in its environment even if its definition has production
 TEST_CASE("triggers are off until they are requested, and then get only the environment's events") {
   world w;
   constexpr auto keys = R"~(
-    n: 0
+    params: {n: 0}
     start_on: {ready: {n: $n}}
-    jobs: [job: {id: a, type: noop, "!got<long>": "params.getFromSignal('ready', 'n')"}])~";
+    jobs: [job: {id: a, type: noop, params: {"!got<long>": "params.getFromSignal('ready', 'n')"}}])~";
   deploy(w, keys);
   deploy(w, "schedule: '0 * * * *'\n" + one_noop(), "sales.hourly");
   w.announce(prefix + "ready", R"({"n": 1})");
@@ -181,10 +181,8 @@ TEST_CASE("triggers are off until they are requested, and then get only the envi
 TEST_CASE("the values of an environment replace defaults, and must have their types") {
   world w;
   constexpr auto keys = R"(
-    table: orders
-    rows: 5
-    path: /data/$table
-    jobs: [job: {id: a, type: noop, to: $path $rows}])";
+    params: {table: orders, rows: 5, path: /data/$table}
+    jobs: [job: {id: a, type: noop, params: {to: $path $rows}}])";
   deploy(w, keys, "sales.wf", R"({"params": {"table": "007", "rows": "2"}})");
   w.start(prefix + "sales.wf");
   CHECK(w.step_param("a", "to", copy_of()) == R"("/data/007 2")");
@@ -228,20 +226,21 @@ TEST_CASE("users have different personal environments") {
   }
 }
 
-TEST_CASE("a class replaces constants, keeps derived values, and fails other steps") {
+TEST_CASE("an environment replaces constants, keeps derived values, and fails other steps") {
   constexpr auto keys = R"(
-    schema: live
-    other: live
+    params: {schema: live, other: live}
     dag: parallel
     jobs:
-      - job: {id: constant, type: noop, schema: live, rows: 1000}
-      - job: {id: derived, type: noop, schema: "${schema}_audit"}
+      - job: {id: constant, type: noop, params: {schema: live, rows: 1000}}
+      - job: {id: derived, type: noop, params: {schema: "${schema}_audit"}}
       - job: {id: argument, type: Sql, sql: {connection: db, query: "select :schema", params: {schema: live}}}
-      - job: {id: hidden, type: noop, schema: $other}
+      - job: {id: hidden, type: noop, params: {schema: $other}}
       - foreach: {id: each, loop_params: {schema: [live]}, jobs: [job: {id: inner, type: noop}]})";
-  world w;
-  SUBCASE("with a class") {
-    deploy(w, keys, "sales.wf", with_class);
+  for (const auto& settings :
+       {with_class, std::string{R"({"params": {"schema": "pr_1", "rows": 2}})"}}) {
+    CAPTURE(settings);
+    world w;
+    deploy(w, keys, "sales.wf", settings);
     w.start(prefix + "sales.wf");
     CHECK(w.step_param("constant", "schema", copy_of()) == R"("pr_1")");
     CHECK(w.step_param("constant", "rows", copy_of()) == "2");
@@ -249,12 +248,6 @@ TEST_CASE("a class replaces constants, keeps derived values, and fails other ste
     CHECK(w.step_param("argument", "sql", copy_of()).find("pr_1") != std::string::npos);
     CHECK(w.attempts("hidden", copy_of()) == "#1 INTERNALLY_FAILED");
     CHECK(w.attempts("each", copy_of()) == "#1 INTERNALLY_FAILED");
-  }
-  SUBCASE("without one, the param of a step takes precedence") {
-    deploy(w, keys, "sales.wf", R"({"params": {"schema": "pr_1"}})");
-    w.start(prefix + "sales.wf");
-    CHECK(w.step_param("constant", "schema", copy_of()) == R"("live")");
-    CHECK(w.attempts("hidden", copy_of()) == "#1 SUCCEEDED");
   }
 }
 
@@ -273,9 +266,10 @@ TEST_CASE("a computed value of any type must come from the environment") {
     {R"('!dry<boolean>': "true")", true},
     {R"('!to<string_array>': "new String[]{'qa', 'all'};")", false},
     {R"('!to<string_array>': "new String[]{'qa'};")", true}};
-  std::string keys = "tag: latest\nrows: 1000\ndag: parallel\njobs:";
+  std::string keys = "params: {tag: latest, rows: 1000}\ndag: parallel\njobs:";
   for (std::size_t i = 0; i < cases.size(); ++i)
-    keys += "\n- job: {id: s" + std::to_string(i) + ", type: noop, " + cases[i].first + "}";
+    keys += "\n- job: {id: s" + std::to_string(i) + ", type: noop, params: {" + cases[i].first
+            + "}}";
   world w;
   deploy(w, keys, "sales.wf",
          "environments: {pr-*: {params: {tag: test, db: 'a_{env_id}', rows: 2, rate: 0.50, "

@@ -31,7 +31,7 @@ struct generated_version {
   int version = 1;
 
   std::string yaml(const std::string& id) const {
-    return fmt::format("tutti: 1\nworkflow: {{id: {}, owner: ana, params: {{p: {}, q: 1}}, "
+    return fmt::format("tutti: 2\nworkflow: {{id: {}, owner: ana, params: {{p: {}, q: 1}}, "
                        "jobs: [{}]}}",
                        id, choice("default", 2, 3), id == "wf" ? jobs("s", 6, 0) : jobs("c", 2, 2));
   }

@@ -158,8 +158,8 @@ void clear_in_both(world& w, clearing_model& reference, std::size_t at, std::uin
 
 const std::string chain_and_branch = R"(
     jobs:
-      - job: {id: a, type: shell, command: work, n: 0, transition: [b]}
-      - job: {id: b, type: shell, command: 'use ${n@a}'}
+      - job: {id: a, type: shell, command: work, params: {n: 0}, transition: [b]}
+      - job: {id: b, type: shell, command: work, params: {seen: 'use ${n@a}'}}
       - job: {id: other, type: shell, command: work})";
 
 } // namespace
@@ -210,7 +210,7 @@ TEST_CASE("live restart: a step runs again only after its readers have stopped")
   w.done("a", {}, R"({"n": 2})");
   REQUIRE(w.ask(command.to, command.what));
   CHECK(w.attempts("a") == "#1 SUCCEEDED, #2 SUCCEEDED");
-  CHECK(w.step_param("b", "command") == R"("use 2")");
+  CHECK(w.step_param("b", "seen") == R"("use 2")");
   w.done("b");
   w.done("other");
   CHECK(w.run({1, 1}) == "SUCCEEDED");
@@ -241,7 +241,7 @@ TEST_CASE("live restart: it reaches the steps that an earlier run has completed"
   REQUIRE(w.restart_step("other") == "CREATED");
   REQUIRE(apply_live(w, {"a"}) == "ok");
   w.done("a", {}, R"({"n": 2})");
-  CHECK(w.step_param("b", "command") == R"("use 2")");
+  CHECK(w.step_param("b", "seen") == R"("use 2")");
   w.done("b");
   w.done("other");
   CHECK(w.run({1, 2}) == "SUCCEEDED");
@@ -251,8 +251,8 @@ TEST_CASE("live restart: a skip removes the outputs, and its plan names the read
   world w;
   w.push(R"(
     jobs:
-      - job: {id: a, type: shell, command: work, n: 0, transition: [b]}
-      - job: {id: b, type: noop, '!x<string>': "params.getFromStepOrDefault('a', 'm', '') + params.getFromStep('a', 'n');"}
+      - job: {id: a, type: shell, command: work, params: {n: 0}, transition: [b]}
+      - job: {id: b, type: noop, params: {'!x<string>': "params.getFromStepOrDefault('a', 'm', '') + params.getFromStep('a', 'n');"}}
       - job: {id: other, type: shell, command: work})");
   w.start();
   w.done("a");
@@ -351,12 +351,4 @@ TEST_CASE("live restart: a later run does not continue the work that it has disc
   REQUIRE(w.restart() == "CREATED");
   CHECK(w.running("each") == 2);
   CHECK(w.run({1, 2, "child"}) == "IN_PROGRESS");
-}
-
-TEST_CASE("live restart: it waits for the upgrade of all members") {
-  world w;
-  w.protocol = [] { return 5; };
-  w.push(chain_and_branch);
-  w.start();
-  CHECK(apply_live(w, {"a"}).starts_with("Cannot manually RESTART"));
 }

@@ -136,10 +136,11 @@ std::string graph_of(const std::string& jobs, const std::string& keys = {}) {
 
 /// a has succeeded, b has failed, c is in progress, and d waits for b and c.
 void fail_in_diamond(world& w, const std::string& keys = {}) {
-  w.push(graph_of(work("a", "transition: [b, c], rows: 0")
-                    + work("b", "transition: [d], target: prod, seen: '${rows@a}', out: 0")
-                    + work("c", "transition: [d]") + work("d", "fixed: 1, seen: '${out@b}'"),
-                  keys));
+  w.push(
+    graph_of(work("a", "transition: [b, c], params: {rows: 0}")
+               + work("b", "transition: [d], params: {target: prod, seen: '${rows@a}', out: 0}")
+               + work("c", "transition: [d]") + work("d", "params: {fixed: 1, seen: '${out@b}'}"),
+             keys));
   w.start();
   w.done("a", {}, R"({"rows": 7})");
   w.user_error("b");
@@ -163,7 +164,7 @@ TEST_CASE("a plan lists what runs and what is kept, with the values that are kno
   const auto plan = plan_for(w, restart_request{});
   CHECK(effects_of(plan)
         == "a KEEP complete, b RUN incomplete, c KEEP complete, d RUN not_started");
-  CHECK(planned_value(plan.run->steps[1], "seen") == R"("7")");
+  CHECK(planned_value(plan.run->steps[1], "seen") == "7");
   CHECK(planned_value(plan.run->steps[3], "fixed") == "1");
   CHECK(planned_value(plan.run->steps[3], "seen") == "unknown");
   CHECK(engine::plan_summary({}, plan)
@@ -243,7 +244,7 @@ TEST_CASE("a plan names the runs that the run strategy stops, and holds only for
 
 TEST_CASE("a plan holds only for its version and its params") {
   world w;
-  fail_in_diamond(w, "region: eu");
+  fail_in_diamond(w, "params: {region: eu}");
   w.done("c");
   const restart_request request{.params = text_params("region", "us"), .version = "latest"};
   const auto plan = plan_for(w, request);
@@ -251,7 +252,7 @@ TEST_CASE("a plan holds only for its version and its params") {
                       {.plan_id = plan.id})
           .starts_with("409"));
   const auto checked = prepared(w, *command_for(w, request), {.plan_id = plan.id});
-  w.push(graph_of(work("a"), "region: eu"));
+  w.push(graph_of(work("a"), "params: {region: eu}"));
   CHECK(apply_request(w, request, {.plan_id = plan.id}).find("version 2, not 1")
         != std::string::npos);
   CHECK(!w.ask(checked->command.to, checked->command.what));
@@ -329,7 +330,7 @@ bool is_outdated(world& w, const restart_request& request, const engine::action_
 
 TEST_CASE("a plan knows the overrides of a step in a loop") {
   world w;
-  w.push(graph_of(loop_of(work("x", "target: prod"), {}, 1)));
+  w.push(graph_of(loop_of(work("x", "params: {target: prod}"), {}, 1)));
   w.start();
   w.user_error("x", w.iteration("f", 1));
   const restart_request request{.of = w.iteration("f", 1),
@@ -345,8 +346,7 @@ TEST_CASE("a plan knows the overrides of a step in a loop") {
 TEST_CASE("a plan says that a setup runs again because of its teardown") {
   world w;
   w.push(graph_of(work("up", "lifecycle: setup, transition: [x, down]")
-                  + work("x", "transition: [down]") + work("down", "lifecycle: teardown")),
-         {.is_strict = true});
+                  + work("x", "transition: [down]") + work("down", "lifecycle: teardown")));
   w.start();
   w.done("up");
   w.user_error("x");
@@ -360,8 +360,7 @@ TEST_CASE("the retry of an ignored failure repeats a setup whose teardown has ru
   w.push(graph_of(loop_of(work("up", "lifecycle: setup, transition: [x, down]")
                             + work("x", "failure_mode: IGNORE_FAILURE, transition: [down]")
                             + work("down", "lifecycle: teardown"),
-                          {}, 1)),
-         {.is_strict = true});
+                          {}, 1)));
   w.start();
   w.done("up", w.iteration("f", 1));
   w.user_error("x", w.iteration("f", 1));
@@ -408,7 +407,7 @@ TEST_CASE("a step after a loop or subworkflow with other failures is not planned
 TEST_CASE("the plan of a while says where it continues, and which successes it repeats") {
   world w;
   w.push(graph_of("while: {id: w, condition: k < 3, loop_params: {k: 0}, jobs: ["
-                  "job: {id: x, type: noop, '!k<long>': loop_index + 1}]}"));
+                  "job: {id: x, type: noop, params: {'!k<long>': loop_index + 1}}]}"));
   w.start();
   REQUIRE(w.run() == "SUCCEEDED");
   const std::string body{w.artifact("w", "maestro_while").at("loop_workflow_id").as_string()};
@@ -420,10 +419,10 @@ TEST_CASE("the plan of a while says where it continues, and which successes it r
 }
 
 TEST_CASE("a plan covers the subworkflows whose steps it cannot list") {
-  for (const auto& caller : {loop_of(call_of()), call_of("seen: '${rows@a}'")}) {
+  for (const auto& caller : {loop_of(call_of()), call_of("params: {seen: '${rows@a}'}")}) {
     world w;
     w.push(graph_of(work("x"), "run_strategy: last_only"), {.workflow = "child"});
-    w.push(graph_of(work("a", "rows: 0") + caller, "dag: sequential"));
+    w.push(graph_of(work("a", "params: {rows: 0}") + caller, "dag: sequential"));
     w.start();
     w.user_error("a");
     const auto without_run = plan_for(w, restart_request{});
@@ -457,9 +456,10 @@ TEST_CASE("the plan of a stop counts the subworkflows in loops and in subworkflo
 
 TEST_CASE("a plan warns of an override that a step hides, and of an output that a skip removes") {
   world w;
-  w.push(graph_of(work("a") + work("b", "seen: '${token@a}'")
-                    + loop_of(work("x", "target: prod") + work("y", "path: $target")),
-                  "dag: sequential\n    target: prod"));
+  w.push(graph_of(work("a") + work("b", "params: {seen: '${token@a}'}")
+                    + loop_of(work("x", "params: {target: prod}")
+                              + work("y", "params: {path: $target}")),
+                  "dag: sequential\n    params: {target: prod}"));
   w.start();
   w.user_error("a");
   const auto overridden = plan_for(w, {.params = text_params("target", "staging")});
@@ -470,9 +470,9 @@ TEST_CASE("a plan warns of an override that a step hides, and of an output that 
 
 TEST_CASE("a value that reads the clock is unknown in a plan") {
   world w;
-  w.push(graph_of(work("a", "seen: $stamp, other: $same"),
-                  "k: a\n    '!stamp<string>': k + System.currentTimeMillis()"
-                  "\n    '!same<string>': k + k"));
+  w.push(graph_of(work("a", "params: {seen: $stamp, other: $same}"),
+                  "params: {k: a, '!stamp<string>': k + System.currentTimeMillis(), "
+                  "'!same<string>': k + k}"));
   w.start();
   w.user_error("a");
   const restart_request request{.params = text_params("k", "b")};
@@ -506,8 +506,8 @@ public:
 
   /// The number of plans that were compared.
   int run() {
-    w_.push(graph_of(work("x", "seen: $p, transition: [y]") + work("y"),
-                     "p: none\n    run_strategy: parallel"),
+    w_.push(graph_of(work("x", "params: {seen: $p}, transition: [y]") + work("y"),
+                     "params: {p: none}\n    run_strategy: parallel"),
             {.workflow = name_ + "-child"});
     push();
     w_.start(name_);
@@ -546,23 +546,25 @@ private:
     for (auto at = 0; at < step_count_; ++at) {
       const auto id = fmt::format("s{}", at);
       if (at == loop_at_ && with_template_)
-        jobs += fmt::format("job: {{id: {}, type: pair, q: $p, {}}}, ", id, transitions(at));
+        jobs += fmt::format("job: {{id: {}, type: pair, params: {{q: $p}}, {}}}, ", id,
+                            transitions(at));
       else if (at == loop_at_)
-        jobs += fmt::format(
-          "foreach: {{id: {}, concurrency: {}, q: $p, ranges: {{i: {{from: 1, to: {}}}}}, "
-          "jobs: [{}], {}}}, ",
-          id, 1 + dice(4), 3 + dice(3), work("x", "seen: $i, transition: [y]") + work("y"),
-          transitions(at));
+        jobs += fmt::format("foreach: {{id: {}, concurrency: {}, params: {{q: $p}}, ranges: {{i: "
+                            "{{from: 1, to: {}}}}}, "
+                            "jobs: [{}], {}}}, ",
+                            id, 1 + dice(4), 3 + dice(3),
+                            work("x", "params: {seen: $i}, transition: [y]") + work("y"),
+                            transitions(at));
       else if (at == child_at_)
         jobs += fmt::format("subworkflow: {{id: {}, workflow_id: {}-child, {}}}, ", id, name_,
                             transitions(at));
       else
         jobs += work(id, std::string{dice(6) == 0 ? "if: \"p != 'b'\", " : ""}
-                           + "q: own, seen: $path $q, " + transitions(at));
+                           + "params: {q: own, seen: $path $q}, " + transitions(at));
     }
     if (with_template_)
       return push_with_template(jobs);
-    w_.push(graph_of(jobs, "p: a\n    path: /data/$p"), {.workflow = name_, .rules = rules_});
+    w_.push(graph_of(jobs, "params: {p: a, path: /data/$p}"), {.workflow = name_, .rules = rules_});
     rules_.clear();
   }
 
@@ -575,12 +577,11 @@ private:
     const auto type_of = [](auto name, auto) {
       return name == "pair" ? std::optional{model::step_type::template_} : std::nullopt;
     };
-    auto request
-      = dsl::read_workflow(
-          fmt::format("workflow: {{id: {}, owner: ana, p: a, path: /data/$p, jobs: [{}]}}", name_,
-                      jobs),
-          type_of)
-          .value();
+    auto request = dsl::read_workflow(fmt::format("tutti: 2\nworkflow: {{id: {}, owner: ana, "
+                                                  "params: {{p: a, path: /data/$p}}, jobs: [{}]}}",
+                                                  name_, jobs),
+                                      type_of)
+                     .value();
     const auto rows = w_.reader();
     REQUIRE(engine::link_templates(request.workflow, {engine::views::templates_of(rows)}));
     REQUIRE(

@@ -25,7 +25,7 @@ public:
     std::string jobs;
     for (const auto id : ids)
       jobs += fmt::format("job: {{id: {}, type: shell, command: x, retry: {{errors: 0}}}}, ", id);
-    push(fmt::format("jobs: [{}{}]\ndag: {}", jobs, more, dag), {.is_strict = true});
+    push(fmt::format("jobs: [{}{}]\ndag: {}", jobs, more, dag));
   }
 
   result<bulk_plan> plan_steps(const std::string& fields) {
@@ -144,8 +144,7 @@ TEST_CASE(
   "a backfill of steps names the dates that it leaves out, and takes failed ones on request") {
   recomputed_world w;
   w.push("schedule: '0 0 * * *'\ndag: sequential\njobs: [job: {id: a, type: shell, command: x, "
-         "retry: {errors: 0}}, job: {id: b, type: shell, command: x}]",
-         {.is_strict = true});
+         "retry: {errors: 0}}, job: {id: b, type: shell, command: x}]");
   w.backfill(1, 1);
   w.failing_step = "a";
   w.backfill(2, 2);

@@ -62,15 +62,14 @@ void push_busy_child(world& w, const std::string& strategy) {
 }
 
 constexpr auto derived_pipeline = R"~(
-    table: orders
-    path: /data/$table
+    params: {table: orders, path: /data/$table}
     dag: sequential
     jobs:
-      - job: {id: extract, type: shell, command: work, rows: 0}
+      - job: {id: extract, type: shell, command: work, params: {rows: 0}}
       - foreach:
           id: each
           ranges: {i: {to: 3}}
-          jobs: [job: {id: square, type: noop, "!n<long>": i * i}]
+          jobs: [job: {id: square, type: noop, params: {"!n<long>": i * i}}]
       - subworkflow: {id: c, workflow_id: child}
       - job:
           id: load
@@ -78,13 +77,14 @@ constexpr auto derived_pipeline = R"~(
           command: work
           retry: {errors: 0}
           if: table == 'orders'
-          to: $path ${rows@extract}
-          "!squares<array<long>>": params.getFromForeach('each', 'square', 'n')
-          "!k<long>": params.getFromSubworkflow('c', 'a', 'k')
+          params:
+            to: $path ${rows@extract}
+            "!squares<array<long>>": params.getFromForeach('each', 'square', 'n')
+            "!k<long>": params.getFromSubworkflow('c', 'a', 'k')
       - job: {id: publish, type: noop})~";
 
 void run_derived_pipeline(world& w) {
-  w.push(one_noop("k: 5"), {.workflow = "child"});
+  w.push(one_noop("params: {k: 5}"), {.workflow = "child"});
   w.push(derived_pipeline);
   w.start();
   w.done("extract", {}, R"({"rows": 7})");
@@ -269,7 +269,7 @@ TEST_CASE("the expiry of a trial of one step leaves the earlier run whole") {
 
 TEST_CASE("one step is not tried on results that the earlier run lacks") {
   world w;
-  w.push(one_noop("k: 5"), {.workflow = "child"});
+  w.push(one_noop("params: {k: 5}"), {.workflow = "child"});
   w.push(derived_pipeline);
   w.start();
   CHECK(try_step(w, derived_pipeline, "load").error().message.find("[extract] has no result")

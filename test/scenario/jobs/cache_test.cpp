@@ -14,8 +14,7 @@ namespace {
 class cache_world : public world {
 public:
   void push_jobs(const std::string& list, const std::string& keys = {}) {
-    push("run_strategy: parallel\nparams: {x: one}\n" + keys + "jobs: [" + list + "]",
-         {.is_strict = true});
+    push("run_strategy: parallel\nparams: {x: one}\n" + keys + "jobs: [" + list + "]");
   }
 
   void push_cached(const std::string& job = "script: work, cache: 1h",

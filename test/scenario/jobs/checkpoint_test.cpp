@@ -16,10 +16,10 @@ public:
 
   /// The step `a` runs after `data`.
   void start_training(const std::string& keys = {}) {
-    push(
-      "\n    rate: low\n    dag: sequential\n    jobs: [job: {id: data, type: shell, command: x}, "
-      "job: {id: a, type: shell, command: x, "
-      + keys + "}]");
+    push("\n    params: {rate: low}\n    dag: sequential\n    jobs: [job: {id: data, type: shell, "
+         "command: x}, "
+         "job: {id: a, type: shell, command: x, "
+         + keys + "}]");
     start();
     done("data");
   }
@@ -58,7 +58,7 @@ public:
 
 TEST_CASE("retries and restarts get the last checkpoint, and a success releases it") {
   checkpoint_world w;
-  w.start_training("label: 'try ${step_attempt_id}'");
+  w.start_training("params: {label: 'try ${step_attempt_id}'}");
   CHECK(w.loaded().empty());
   w.save('1');
   const auto row_count = w.row_count();

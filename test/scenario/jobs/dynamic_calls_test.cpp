@@ -18,7 +18,7 @@ std::string driver_job(const std::string& keys = {}, int retries = 0) {
 class driver_world : public world {
 public:
   void start_driver(const std::string& keys = {}, int retries = 0) {
-    push("day: 1\njobs: [" + driver_job(keys, retries) + "]");
+    push("params: {day: 1}\njobs: [" + driver_job(keys, retries) + "]");
     start();
   }
 
@@ -280,7 +280,7 @@ TEST_CASE("a call with an approval is not skipped, and not kept for another vers
   w.done("z", w.call(3));
   CHECK(w.completions() == "1 x SUCCEEDED, 2 y FATALLY_FAILED, 3 z SUCCEEDED");
   w.user_error("a");
-  w.push("day: 1\njobs: [" + driver_job("timeout: 50,") + "]");
+  w.push("params: {day: 1}\njobs: [" + driver_job("timeout: 50,") + "]");
   restart_instance request;
   request.policy = run_policy::restart_from_incomplete;
   request.version = restart_version{.name = "latest"};
@@ -328,8 +328,7 @@ TEST_CASE("a stopped run names a teardown only if its setup has succeeded") {
     world w;
     w.push("jobs: [job: {id: up, type: shell, command: x, lifecycle: setup, transition: [a, down]},"
            " job: {id: a, type: shell, command: x, transition: [down]},"
-           " job: {id: down, type: shell, command: x, lifecycle: teardown}]",
-           {.is_strict = true});
+           " job: {id: down, type: shell, command: x, lifecycle: teardown}]");
     w.start();
     if (is_set_up)
       w.done("up");

@@ -17,8 +17,7 @@ public:
     for (const auto key : keys)
       jobs += fmt::format("job: {{id: {}, type: shell, command: work, params: {{k: {}}}, {}}}, ",
                           id++, key, settings);
-    push("run_strategy: parallel\njobs: [" + jobs + "]",
-         {.step_concurrency = 1000, .is_strict = true});
+    push("run_strategy: parallel\njobs: [" + jobs + "]", {.step_concurrency = 1000});
   }
 
   void limit(const std::string& tag, std::int32_t most) {
@@ -43,8 +42,7 @@ jobs:
       id: each
       loop_params: {n: [1]}
       jobs: [job: {id: a, type: shell, command: x, limits: {name: crm, concurrency: 1}}]
-  - job: {id: b, type: shell, command: x, limits: {name: crm, concurrency: 1}, wait_for: {go: {}}})",
-         {.is_strict = true});
+  - job: {id: b, type: shell, command: x, limits: {name: crm, concurrency: 1}, wait_for: {go: {}}})");
   w.start();
   w.announce("go");
   CHECK(w.reason("b").find("held by [a] in the loop [wf][1][1][each];") != std::string::npos);
@@ -161,8 +159,7 @@ TEST_CASE("the list of tags merges the shards, page by page") {
 TEST_CASE("each key waits for its own quiet period, up to max_wait") {
   keyed_world w;
   w.finish_jobs();
-  w.push("start_on: {s: {day: $day}}\nquiet_period: {duration: 1m, max_wait: 2m}\n" + one_noop(),
-         {.is_strict = true});
+  w.push("start_on: {s: {day: $day}}\nquiet_period: {duration: 1m, max_wait: 2m}\n" + one_noop());
   w.send_day("s", 2);
   for (const auto expected : {0, 1, 2}) {
     w.send_day("s", 1);

@@ -75,7 +75,7 @@ protected:
 
 TEST_CASE("a rescheduled step is called again at its time, with its state, under any leader") {
   call_world w;
-  w.start_job("retry_policy: {total_retry_limit: 0}, TUTTI_CALL_STATE: forged");
+  w.start_job("retry_policy: {total_retry_limit: 0}, params: {TUTTI_CALL_STATE: forged}");
   CHECK(w.variable() == "unset");
   const auto start = w.now;
   const auto late = w.ending("{}");
@@ -147,7 +147,7 @@ TEST_CASE("a parked process without tags or limits keeps its permits only in its
 TEST_CASE("a parked process with tags or limits keeps its permits in a later call") {
   for (const auto* keys : {"tags: [db]", "limits: [{name: db, concurrency: 1}]"}) {
     call_world w;
-    w.push(one_job(keys) + "run_strategy: parallel", {.step_concurrency = 1, .is_strict = true});
+    w.push(one_job(keys) + "run_strategy: parallel", {.step_concurrency = 1});
     w.start();
     w.done("a", 1, again());
     w.pass(30);
@@ -326,7 +326,7 @@ TEST_CASE("a pod prints its external ID beside an outcome, and cannot upload an 
   w.push("jobs: [job: {id: a, type: kubernetes, kubernetes: {image: i}}]");
   w.start();
   w.pod("a", pod_update::phase_type::succeeded, {},
-        guard_outcome(R"({"tutti_external_id": "app-1", )" + again().substr(1)));
+        R"({"tutti_external_id": "app-1", )" + again().substr(1));
   w.pass(30);
   CHECK(w.pod_of("a").manifest_json.find(R"("TUTTI_EXTERNAL_ID","value":"app-1")")
         != std::string::npos);
@@ -337,13 +337,10 @@ TEST_CASE("a pod prints its external ID beside an outcome, and cannot upload an 
   CHECK(w.step_tells("a", "cannot be uploaded"));
 }
 
-TEST_CASE("a guarded outcome keeps its meaning, but is no valid output for an older leader") {
-  const auto plain = again(R"("after": 1, "state": [1.50, 12345678901234567890123])");
-  CHECK(params::outputs_from_json(plain, 0, nullptr, {}).has_value());
-  CHECK_FALSE(params::outputs_from_json(guard_outcome(plain), 0, nullptr, {}).has_value());
+TEST_CASE("an outcome keeps its meaning beside the field that nodes of release 0.6.0 add") {
   call_world w;
   w.start_job();
-  w.done("a", {}, guard_outcome(guard_outcome(plain)));
+  w.done("a", {}, again(R"("after": 1, "state": [1.50], "requires_upgraded_servers": [{}])"));
   w.pass(1);
-  CHECK(w.variable() == "[1.50,12345678901234567890123]");
+  CHECK(w.variable() == "[1.50]");
 }

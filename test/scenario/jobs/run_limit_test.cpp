@@ -16,7 +16,7 @@ public:
     push(fmt::format("run_strategy: parallel\nworkflow_concurrency: {}\nparams: {{customer: a}}\n"
                      "run_limit: {{key: customer, concurrency: {}}}\n{}",
                      slots, limit, one_job("retry: {errors: 0}")),
-         {.step_concurrency = 1000, .is_strict = true});
+         {.step_concurrency = 1000});
   }
 
   /// One run for each letter.
@@ -59,8 +59,7 @@ public:
     push(
       fmt::format("jobs: [foreach: {{id: each, concurrency: {}, loop_params: {{{}}}, jobs: [job: "
                   "{{id: work, type: shell, command: x, retry: {{errors: 0}}, {}}}]}}]",
-                  concurrency, values, job),
-      {.is_strict = true});
+                  concurrency, values, job));
   }
 };
 
@@ -134,8 +133,7 @@ TEST_CASE("a run that waits for its key names the key and the run that has it") 
 
 TEST_CASE("a restart waits for its key, also if its version has no limit") {
   customers_world w;
-  w.push("run_strategy: parallel\nparams: {customer: a}\n" + one_job("retry: {errors: 0}"),
-         {.is_strict = true});
+  w.push("run_strategy: parallel\nparams: {customer: a}\n" + one_job("retry: {errors: 0}"));
   w.start_for("a");
   w.user_error("a");
   w.push_limit(5, 1);

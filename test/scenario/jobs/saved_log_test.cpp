@@ -1,4 +1,3 @@
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rules/job/worker.hpp"
 #include "runtime/engine/state/saved_log.hpp"
 #include "test/scenario/support/world.hpp"
@@ -60,13 +59,4 @@ TEST_CASE("the saved log of a lost job stays, and takes no late output") {
   CHECK(w.part_count() == 2);
   w.print_at(5000);
   CHECK(w.part_count() == 2);
-}
-
-TEST_CASE("no log is saved until all members are upgraded") {
-  saved_log_world w;
-  w.protocol = [] { return protocol_6; };
-  w.start_job();
-  w.print_at(0);
-  w.job(w.step, job_update::phase_type::lost);
-  CHECK(w.part_count() == 0);
 }

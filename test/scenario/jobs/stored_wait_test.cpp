@@ -1,4 +1,3 @@
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/state/earlier_runs.hpp"
 #include "runtime/engine/state/old_step_wait.hpp"
 #include "runtime/engine/state/timing.hpp"
@@ -114,18 +113,15 @@ TEST_CASE("a retry starts a new account, and its backoff belongs to no attempt")
   CHECK(w.attempt().waited.empty());
 }
 
-TEST_CASE("a wait is stored only after the upgrade, and counts from its start before that") {
+TEST_CASE("a wait from before protocol 7 is inferred, and counts from its start") {
   waiting_world w;
-  w.protocol = [] { return protocol_6; };
-  w.start_gated_step();
-  w.resume("a");
-  const auto since = w.now;
-  w.pass(20);
+  // The step has waited for the signal `go` for 20 seconds.
+  w.load_snapshot("protocol-6-signal-wait");
+  const auto since = w.now - 20'000;
   CHECK(!w.attempt().wait);
   CHECK(w.wait().kind == wait_kind::signals);
   CHECK(w.wait().since == since);
 
-  w.protocol = [] { return protocol_7; };
   w.announce("go");
   CHECK(w.attempt().waits_for(wait_kind::permits));
   CHECK(waited_ms(w.attempt(), wait_kind::signals, w.now) == 20'000);

@@ -25,7 +25,7 @@ std::string loop_of(const std::string& jobs, int count) {
 class warning_world : public world {
 public:
   void start_jobs(const std::string& jobs, const std::string& keys = {}) {
-    push(keys + "jobs: [" + jobs + "]", {.is_strict = true});
+    push(keys + "jobs: [" + jobs + "]");
     start();
   }
 
@@ -181,11 +181,11 @@ TEST_CASE("a start with the default file of start_on has a warning, or is reject
           .value();
     return said(w.start_with(order));
   };
-  w.push(keys, {.is_strict = true});
+  w.push(keys);
   CHECK(start() == "CREATED");
   CHECK(w.shows("wf/ start_warning"));
   CHECK(w.shows("not a file of that date"));
-  w.push("fail_on_warning: true\n" + keys, {.is_strict = true});
+  w.push("fail_on_warning: true\n" + keys);
   CHECK(start() == "400");
 }
 
@@ -202,7 +202,7 @@ TEST_CASE("a default that hides a value of the event has a warning") {
     const auto warns = entry.second;
     INFO(keys);
     warning_world w;
-    w.push(keys + "\n" + one_noop(), {.is_strict = true});
+    w.push(keys + "\n" + one_noop());
     w.announce("updated", R"({"id": "c1", "name": "acme", "rows": 5})");
     w.pass(5);
     CHECK(w.warnings().empty() != warns);
@@ -224,13 +224,4 @@ TEST_CASE("a deployment warns if it has not checked all workflows") {
   };
   CHECK(first_warning(2).starts_with("only the first 2 workflows of [sales], up to [sales.b]"));
   CHECK(first_warning(3).starts_with("active in [sales], but in no file"));
-}
-
-TEST_CASE("until all nodes are upgraded, a warning is only in the timeline") {
-  warning_world w;
-  w.protocol = [] { return std::uint64_t{5}; };
-  w.start_jobs(shell_job("a"));
-  w.warn("a", "early");
-  CHECK(w.warnings().empty());
-  CHECK(w.step_tells("a", "early"));
 }

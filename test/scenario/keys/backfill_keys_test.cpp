@@ -7,7 +7,8 @@ namespace {
 
 class loader_world : public keyed_world {
 public:
-  explicit loader_world(const std::string& settings, const std::string& job = "input: $file") {
+  explicit loader_world(const std::string& settings,
+                        const std::string& job = "params: {input: $file}") {
     push(settings + "\nstart_on: {landed: {day: $day, path: $file}}\n" + one_noop(job));
   }
 
@@ -39,8 +40,9 @@ public:
 } // namespace
 
 TEST_CASE("a backfill runs each date with the file of its event, whatever the default") {
-  for (const auto* settings : {"", "file: a.csv", "day: '20230101'\nfile: /in/$day.csv",
-                               "file: a.csv\nschedule: '0 2 * * *'"}) {
+  for (const auto* settings :
+       {"", "params: {file: a.csv}", "params: {day: '20230101', file: /in/$day.csv}",
+        "params: {file: a.csv}\nschedule: '0 2 * * *'"}) {
     CAPTURE(settings);
     loader_world w{settings};
     w.land(1, "a.csv");
@@ -60,7 +62,8 @@ TEST_CASE("a backfill loads the files that arrived while the trigger was off") {
 }
 
 TEST_CASE("a date without an event is not filled from a fixed file") {
-  for (const auto* settings : {"", "file: /in/sample.csv", "root: /in\nfile: $root/20230101.csv"}) {
+  for (const auto* settings :
+       {"", "params: {file: /in/sample.csv}", "params: {root: /in, file: $root/20230101.csv}"}) {
     loader_world w{settings};
     CHECK_MESSAGE(w.rejects(2) == (*settings != '\0'), settings);
     w.land(1, "a.csv");
@@ -74,7 +77,7 @@ TEST_CASE("a date without an event is not filled from a fixed file") {
 }
 
 TEST_CASE("a manual start warns of a default file of another date") {
-  loader_world w{"file: a_2023-01-01.csv"};
+  loader_world w{"params: {file: a_2023-01-01.csv}"};
   const auto* day = R"(, "day": {"type": "STRING", "value": "20230102"})";
   CHECK(w.tells("not a file of that date", w.start_day(2, day)));
 }
@@ -91,7 +94,7 @@ TEST_CASE("a date with two files is rejected until one of them is withdrawn") {
 }
 
 TEST_CASE("a default that follows the date serves a date without an event, or as a pattern") {
-  loader_world w{"day: '20230101'\nfile: /in/$day/*.csv"};
+  loader_world w{"params: {day: '20230101', file: /in/$day/*.csv}"};
   w.land(1, "/in/20230101/orders.csv");
   w.land(1, "/in/20230101/users.csv");
   CHECK(w.files_of_backfill(1, 2) == "/in/20230101/*.csv /in/20230102/*.csv");
@@ -99,10 +102,10 @@ TEST_CASE("a default that follows the date serves a date without an event, or as
 
 TEST_CASE(
   "a default that is no path selects a part of each date, unless it may be a batch number") {
-  loader_world regions{"file: eu"};
+  loader_world regions{"params: {file: eu}"};
   regions.land(1, "us");
   CHECK(regions.files_of_backfill(1, 2) == "eu eu");
-  loader_world batches{"file: '17'"};
+  loader_world batches{"params: {file: '17'}"};
   batches.land(1, "17");
   batches.land(2, "18");
   CHECK(!batches.rejects(1, "", "again"));
@@ -112,7 +115,7 @@ TEST_CASE(
 }
 
 TEST_CASE("a backfill does not replace the ID of a delivery with the default") {
-  loader_world w{"file: batch-17"};
+  loader_world w{"params: {file: batch-17}"};
   w.land(1, "batch-17");
   w.land(2, "batch-18");
   CHECK(w.rejects(2, "has [batch-18]", "again"));
@@ -121,7 +124,7 @@ TEST_CASE("a backfill does not replace the ID of a delivery with the default") {
 }
 
 TEST_CASE("a default file that several dates have had does not replace the file of another") {
-  loader_world w{"file: a.csv"};
+  loader_world w{"params: {file: a.csv}"};
   for (const auto day : {1, 2, 3})
     w.land(day, day == 3 ? "b.csv" : "a.csv");
   CHECK(w.files_of_backfill(1, 3) == "a.csv a.csv b.csv");
@@ -129,7 +132,7 @@ TEST_CASE("a default file that several dates have had does not replace the file 
 
 TEST_CASE("a default selects one of the parts that most dates have") {
   for (const std::string part : {"store-1", "orders.csv"}) {
-    loader_world w{"file: " + part};
+    loader_world w{"params: {file: " + part + "}"};
     for (const auto day : {1, 2, 3})
       w.land(day, "other-" + part);
     w.land(1, part);
@@ -148,7 +151,7 @@ TEST_CASE("a backfill runs a window of weeks once for each week") {
 }
 
 TEST_CASE("a key that no step reads neither skips nor rejects a date") {
-  loader_world w{"", "profile: $day"};
+  loader_world w{"", "params: {profile: $day}"};
   w.land(1, "a.csv");
   w.land(1, "b.csv");
   const auto plan = w.plan(1, 2, "again");

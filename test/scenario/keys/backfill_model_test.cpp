@@ -51,8 +51,8 @@ public:
 
 private:
   void push_schedule(const std::string& schedule) {
-    push(one_job("seen: '${region} ${DATA_INTERVAL_START} ${DATA_INTERVAL_END}'") + "region: r0\n"
-         + schedule);
+    push(one_job("params: {seen: '${region} ${DATA_INTERVAL_START} ${DATA_INTERVAL_END}'}")
+         + "params: {region: r0}\n" + schedule);
   }
 
   void change_schedule() {

@@ -1,4 +1,3 @@
-#include "runtime/engine/rules/protocol/message_protocol.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 #include "runtime/views/survey/deadlines.hpp"
 #include "test/scenario/keys/keyed_world.hpp"
@@ -15,8 +14,7 @@ class holiday_world : public keyed_world {
 public:
   void push_calendar(const std::string& holidays, const std::string& keys,
                      const std::string& jobs = one_noop()) {
-    push(fmt::format("calendar: {{holidays: [2024-01-01, {}]}}\n{}\n{}", holidays, keys, jobs),
-         {.is_strict = true});
+    push(fmt::format("calendar: {{holidays: [2024-01-01, {}]}}\n{}\n{}", holidays, keys, jobs));
   }
 
   void pass_hours(std::int64_t hours) { pass(hours * 3600); }
@@ -145,18 +143,9 @@ TEST_CASE("a week is complete without its holidays, also if one is added later")
 
 TEST_CASE("a calendar that runs out is reported before, and fails runs with fail_on_warning") {
   holiday_world w;
-  w.push("calendar: {until: 2023-11-15}\nfail_on_warning: true\nschedule: 0 6 * * *\n" + one_noop(),
-         {.is_strict = true});
+  w.push("calendar: {until: 2023-11-15}\nfail_on_warning: true\nschedule: 0 6 * * *\n"
+         + one_noop());
   CHECK(w.attention() == "calendar");
   w.pass_hours(48);
   CHECK(w.runs(2) == "SUCCEEDED FAILED");
-}
-
-TEST_CASE("a calendar needs protocol 6") {
-  push_definition push;
-  push.request.workflow.calendar.emplace();
-  CHECK(protocol_of(*make_message(push)) == 6);
-  declare_signal signal;
-  signal.declaration.emplace().partitions.calendar.emplace();
-  CHECK(protocol_of(*make_message(signal)) == 6);
 }

@@ -6,15 +6,14 @@ namespace tutti::scenario {
 namespace {
 
 std::string call_of(const std::string& id, const std::string& more = {}) {
-  return fmt::format("subworkflow: {{id: call, subworkflow_id: {}, subworkflow_version: latest{}}}",
-                     id, more);
+  return fmt::format("subworkflow: {{id: call, workflow_id: {}, version: latest{}}}", id, more);
 }
 
 class calling_world : public keyed_world {
 public:
   /// Three dates run `a`, and then the caller. The later two finish `a` first.
   void reach_calls(const std::string& caller, const std::string& strategy = "sequential") {
-    push(one_job("depends_on_past: true, seen: $RUN_DATE") + "run_strategy: " + strategy,
+    push(one_job("depends_on_past: true, params: {seen: $RUN_DATE}") + "run_strategy: " + strategy,
          {.workflow = "totals"});
     push("run_strategy: parallel\ndag: sequential\n"
          "jobs: [job: {id: a, type: shell, command: x, retry: {errors: 0}}, "
@@ -107,14 +106,6 @@ TEST_CASE("a date that has failed or was stopped before its call holds up no oth
   w.user_error("a", 1);
   CHECK(w.finish_totals() == "3");
   CHECK(w.runs(3) == "FAILED STOPPED SUCCEEDED");
-}
-
-TEST_CASE("calls do not wait until all members know the message for it") {
-  calling_world w;
-  w.protocol = [] { return 5; };
-  w.reach_calls(call_of("totals"));
-  w.done("a", 1);
-  CHECK(w.finish_totals() == "321");
 }
 
 } // namespace tutti::scenario

@@ -1,4 +1,3 @@
-#include "runtime/engine/rules/protocol/message_protocol.hpp"
 #include "runtime/views/partitions/stale_runs.hpp"
 #include "test/scenario/support/partition_world.hpp"
 
@@ -33,8 +32,7 @@ public:
       computed_count_ += step.step_id == "a" ? 1 : 0;
       return 0;
     };
-    push(keys + "params: {day: \"20260101\"}\njobs: [" + jobs + "]",
-         {.workflow = id, .is_strict = true});
+    push(keys + "params: {day: \"20260101\"}\njobs: [" + jobs + "]", {.workflow = id});
   }
 
   void send_day(int day, const std::string& more = {}) {
@@ -166,16 +164,13 @@ TEST_CASE("a withdrawal makes a cached step run again") {
   CHECK(w.computed() == 2);
 }
 
-TEST_CASE("a signal in cache.ignore is not in the key, and needs protocol 7") {
+TEST_CASE("a signal in cache.ignore is not in the key") {
   corrected_world w;
   w.push_jobs(each_day, cached_job({}, "inputs: [], ignore: ['signal:raw']"));
   w.send_day(1);
   w.send_day(1);
   CHECK(w.run(2) == "SUCCEEDED");
   CHECK(w.computed() == 1);
-  push_definition request;
-  request.request = definition("jobs: [" + cached_job({}, "ignore: ['signal:raw']") + "]");
-  CHECK(protocol_of(*make_message(request)) == 7);
 }
 
 TEST_CASE("the cached total of a window equals a recomputation after late and corrected days") {
@@ -186,8 +181,7 @@ TEST_CASE("the cached total of a window equals a recomputation after late and co
     world w{false};
     w.push("start_on: {raw: {day: {from: $day-2, to: $day, gaps: true}}}\nrun_strategy: parallel\n"
            "jobs: ["
-             + cached_job({}, "inputs: [day]") + "]",
-           {.is_strict = true});
+           + cached_job({}, "inputs: [day]") + "]");
     std::map<int, int> amounts;
     const auto total_of = [&](int day) {
       return amounts[day] + amounts[day - 1] + amounts[day - 2];

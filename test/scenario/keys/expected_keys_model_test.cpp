@@ -89,10 +89,10 @@ public:
           keys_[{time, region}] = {};
     lag_ = pick({0, 1});
     declare(*this, "name: out, partitions: {day: daily, region: [r0, r1, r2]}");
-    push(one_job(fmt::format("retry: {{errors: 0}}, seen: '${{RUN_TS}} ${{region}}', "
+    push(one_job(fmt::format("retry: {{errors: 0}}, params: {{seen: '${{RUN_TS}} ${{region}}'}}, "
                              "announce: {{out: {{day: ${}, region: $region}}}}",
                              lag_ == 0 ? "TARGET_RUN_DATE" : "RUN_DATE_MINUS_1"))
-           + "region: r0\nrun_strategy: parallel\n"
+           + "params: {region: r0}\nrun_strategy: parallel\n"
            + pick({"", "retention: {max_age: 30h, min_runs: 0}"}),
          {.time_triggers = fmt::format("[{}]", fmt::join(written, ","))});
     exit_code_of = [this, odds = pick({3U, 15U})](const entity_id& step) {
@@ -323,7 +323,7 @@ TEST_CASE("a year of minutes has its missing times, and costs the reads of a few
 
 TEST_CASE("a date whose run a restart has moved is missing, and can be backfilled again") {
   keyed_world w;
-  w.push_consumer("wf", {"raw"}, "day: '20230109'\nschedule: 0 6 * * *");
+  w.push_consumer("wf", {"raw"}, "params: {day: '20230109'}\nschedule: 0 6 * * *");
   w.backfill(1, 1);
   w.user_error("a", 1);
   w.finish_jobs();
@@ -342,7 +342,7 @@ TEST_CASE("a failed run marks the partition that it computes, also weeks before 
   keyed_world w;
   declare(w, "name: out, partitions: {day: daily}");
   w.push(one_job("retry: {errors: 0}, announce: {out: {day: $old}}")
-         + "'!old': 'return \"\" + (Long.parseLong(RUN_DATE) - 10);'");
+         + "params: {'!old': 'return \"\" + (Long.parseLong(RUN_DATE) - 10);'}");
   w.backfill(21, 21);
   w.user_error("a", 1);
   const auto listed = list_partitions(w, {.signal = "out"});

@@ -23,7 +23,7 @@ public:
   }
 
   void change(const std::string& keys) {
-    push("hold_triggers: true\n" + keys + "\n" + one_job(), {.is_strict = true});
+    push("hold_triggers: true\n" + keys + "\n" + one_job());
     pass(2);
   }
 

@@ -68,11 +68,12 @@ TEST_CASE("depends_on_past sees an imported failure, which a restart repairs") {
   import_world w;
   w.add(import_world::run_of(14, false));
   w.pass(36'000);
-  CHECK(w.run(2) == "FAILED");
+  CHECK(w.attempts("b", 2) == "#1 WAITING_FOR_SIGNALS");
   w.ended_jobs.clear();
   CHECK(w.restart() == "CREATED");
+  CHECK(w.runs(2) == "FAILED SUCCEEDED");
   CHECK(w.run() == "SUCCEEDED");
-  CHECK(w.ended_jobs.size() == 1);
+  CHECK(w.ended_jobs.size() == 2);
   CHECK(w.add(import_world::run_of(14, true)) == "DUPLICATED");
 }
 

@@ -23,8 +23,7 @@ public:
 
   void push_window(const std::string& window, const std::string& more = {}) {
     push("start_on: {raw: {day: {" + window + ", bounds: [$first, $last]}}}\n" + more + "\n"
-           + one_noop(),
-         {.is_strict = true});
+         + one_noop());
   }
 
   void send_dates(const std::vector<int>& dates, const std::string& signal = "raw") {

@@ -30,8 +30,8 @@ std::string stored_interval(const world& w, std::int64_t instance, std::int64_t 
   return utc_minute_text(interval.start) + " " + utc_minute_text(interval.end);
 }
 
-bool has_failed_with(const world& w, std::int64_t instance, std::string_view part) {
-  return w.run(instance) == "FAILED" && w.step_tells("a", part, instance);
+bool waits_with(const keyed_world& w, std::int64_t instance, std::string_view part) {
+  return w.steps(instance) == "a#1 WAITING_FOR_SIGNALS" && w.is_stalled_by(part);
 }
 
 model::param_map one_param(const std::string& name, model::value value) {
@@ -92,7 +92,7 @@ TEST_CASE("the calendar, a backfill and the open failures agree with the last ru
 
 TEST_CASE("a run with other params does not stand for the date, and a default value does") {
   keyed_world w;
-  push_daily(w, keyed_job + "region: eu");
+  push_daily(w, keyed_job + "params: {region: eu}");
   w.finish_jobs();
   w.start_day(1, R"(, "region": {"type": "STRING", "value": "us"})");
   w.start_day(2, R"(, "region": {"type": "STRING", "value": "eu"})");
@@ -257,28 +257,26 @@ TEST_CASE("a step starts as soon as its previous date is complete, also after a 
   CHECK(w.has_job("a", 4));
 }
 
-TEST_CASE("a failed date fails the next one in any backfill, until any run repairs it") {
+TEST_CASE("a failed date holds up the next one in any backfill, until any run repairs it") {
   keyed_world w;
   push_daily(w, keyed_past_job);
   w.backfill(1, 2);
   w.done("a", 1);
   w.user_error("a", 2);
   w.backfill(1, 3);
-  CHECK(has_failed_with(w, 3, "run 2 has failed for 2023-01-02"));
+  CHECK(waits_with(w, 3, "run 2 has failed for 2023-01-02"));
   w.done("a", w.start_day(2));
-  w.restart(run_policy::restart_from_incomplete, 3);
   CHECK(w.has_job("a", 3));
 }
 
-TEST_CASE("a requested date fails if no run has started for the scheduled time before it") {
+TEST_CASE("a requested date waits if no run has started for the scheduled time before it") {
   keyed_world w;
   push_daily(w, keyed_past_job);
   w.finish_jobs();
   w.backfill(1, 2);
   w.backfill(4, 4);
-  CHECK(has_failed_with(w, 3, "no run has started for 2023-01-03"));
+  CHECK(waits_with(w, 3, "no run has started for 2023-01-03"));
   w.backfill(3, 3);
-  w.restart(run_policy::restart_from_incomplete, 3);
   CHECK(w.run(3) == "SUCCEEDED");
   CHECK(w.run(w.start()) == "SUCCEEDED");
 }
@@ -289,7 +287,7 @@ TEST_CASE("a step that its condition skips passes on the state of the date befor
              one_job("retry: {errors: 0}, depends_on_past: true, if: \"RUN_DATE != '20230102'\""));
   w.user_error("a", w.start_day(1));
   CHECK(w.run(w.start_day(2)) == "SUCCEEDED");
-  CHECK(has_failed_with(w, w.start_day(3), "run 1 has failed"));
+  CHECK(waits_with(w, w.start_day(3), "run 1 has failed"));
 }
 
 TEST_CASE("a run that never started does not count as the past") {
@@ -303,14 +301,15 @@ TEST_CASE("a run that never started does not count as the past") {
 
 TEST_CASE("triggers with different params have a past each") {
   keyed_world w;
-  w.push(keyed_past_job + "run_strategy: parallel\nregion: none\n"
+  w.push(keyed_past_job + "run_strategy: parallel\nparams: {region: none}\n"
          + "schedule: [{cron: 0 6 * * *, params: {region: north}},"
            " {cron: 0 7 * * *, params: {region: south}}]");
   w.pass(keyed_day_s);
   w.user_error("a", 1);
   w.done("a", 2);
-  w.pass(keyed_day_s);
-  CHECK(w.runs(4) == "FAILED SUCCEEDED FAILED IN_PROGRESS");
+  w.pass(32'400); // until 07:13
+  CHECK(waits_with(w, 3, "run 1 has failed"));
+  CHECK(w.has_job("a", 4));
 }
 
 TEST_CASE("two runs of one date execute a step that depends on its past one after the other") {
@@ -336,7 +335,8 @@ TEST_CASE("a stop that reaches the previous run first does not fail a waiting st
     w.pass(1);
   }
   w.pass(10);
-  CHECK(w.runs(3) == "STOPPED STOPPED FAILED");
+  CHECK(w.runs(3) == "STOPPED STOPPED IN_PROGRESS");
+  CHECK_FALSE(w.has_job("a", 3));
 }
 
 TEST_CASE("RUN_DATE alone does not stand for a day whose workflow uses another date") {
@@ -344,7 +344,7 @@ TEST_CASE("RUN_DATE alone does not stand for a day whose workflow uses another d
        {"RUN_DATE_ISO", "RUN_DATE_MINUS_1", "TARGET_RUN_DATE", "DATA_INTERVAL_START"}) {
     CAPTURE(name);
     keyed_world w;
-    push_daily(w, fmt::format("{}since: ${}", keyed_job, name));
+    push_daily(w, fmt::format("{}params: {{since: ${}}}", keyed_job, name));
     w.done("a", w.start_day(1));
     CHECK(w.planned(1, 1) == (name == "RUN_DATE_ISO" ? "done" : "missing"));
     CHECK(w.calendar(1, 1) == w.planned(1, 1));
@@ -360,7 +360,7 @@ TEST_CASE("RUN_DATE does not stand for a local day whose scheduled run has anoth
 
 TEST_CASE("a run before the scheduled time does not stand for a day whose interval it lacks") {
   keyed_world w;
-  push_daily(w, keyed_job + "since: $DATA_INTERVAL_START");
+  push_daily(w, keyed_job + "params: {since: $DATA_INTERVAL_START}");
   w.finish_jobs();
   start_at(w, 1, 5);
   start_at(w, 2, 7);
@@ -396,7 +396,7 @@ TEST_CASE("a new run of a failed day covers the failed interval after a change o
 
 TEST_CASE("a restart that sets a param back to its default stands for the date") {
   keyed_world w;
-  push_daily(w, keyed_job + "region: eu");
+  push_daily(w, keyed_job + "params: {region: eu}");
   w.user_error("a", w.start_day(1, R"(, "region": {"type": "STRING", "value": "ue"})"));
   w.finish_jobs();
   restart_setting(w, "region", "eu");
@@ -410,7 +410,7 @@ TEST_CASE("a restart that changes the date key counts for the new date, also bef
     if (is_old) {
       w.load_snapshot("protocol-4-changed-key");
     } else {
-      w.push_consumer("wf", {"raw"}, "day: '20230109'");
+      w.push_consumer("wf", {"raw"}, "params: {day: '20230109'}");
       w.send_day("raw", 1);
       w.user_error("a", 1);
       w.finish_jobs();
@@ -423,7 +423,7 @@ TEST_CASE("a restart that changes the date key counts for the new date, also bef
 
 TEST_CASE("the calendar follows a restart to another date key, also through the next restart") {
   keyed_world w;
-  w.push_consumer("wf", {"raw"}, "day: '20230109'");
+  w.push_consumer("wf", {"raw"}, "params: {day: '20230109'}");
   w.send_day("raw", 1);
   w.user_error("a", 1);
   restart_setting(w, "day", "20230102");
@@ -436,7 +436,7 @@ TEST_CASE("the calendar follows a restart to another date key, also through the 
 
 TEST_CASE("the default of a date key does not stand for its day if the workflow uses RUN_DATE") {
   keyed_world w;
-  w.push_consumer("wf", {"raw"}, "day: '20230101'\nsince: $RUN_DATE");
+  w.push_consumer("wf", {"raw"}, "params: {day: '20230101', since: $RUN_DATE}");
   w.done("a", w.start());
   CHECK(w.planned(1, 1) == "missing");
 }

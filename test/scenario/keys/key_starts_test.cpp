@@ -295,7 +295,7 @@ TEST_CASE("a restart for another date leaves the events with their own date") {
   for (const auto policy :
        {run_policy::restart_from_beginning, run_policy::restart_from_incomplete}) {
     keyed_world w;
-    w.push_consumer("wf", {"raw"}, "day: '20230109'");
+    w.push_consumer("wf", {"raw"}, "params: {day: '20230109'}");
     w.send_day("raw", 1);
     w.user_error("a", 1);
     w.finish_jobs();
@@ -308,8 +308,9 @@ TEST_CASE("a restart for another date leaves the events with their own date") {
 
 TEST_CASE("a restart for another region keeps the events that both keys share") {
   keyed_world w;
-  w.push("region: none\nstart_on: {orders: {day: $day, region: $region}, rates: {day: $day}}\n"
-         + one_noop());
+  w.push(
+    "params: {region: none}\nstart_on: {orders: {day: $day, region: $region}, rates: {day: $day}}\n"
+    + one_noop());
   w.send_day("rates", 2);
   w.send_day("rates", 1);
   send_event(w, "orders", R"({"day": 20230101, "region": "eu"})");
@@ -320,7 +321,7 @@ TEST_CASE("a restart for another region keeps the events that both keys share") 
 
 TEST_CASE("a partition becomes stale although its instance has moved to another date") {
   keyed_world w;
-  w.push_consumer("wf", {"raw"}, "day: '20230109'");
+  w.push_consumer("wf", {"raw"}, "params: {day: '20230109'}");
   w.finish_jobs();
   w.send_day("raw", 1);
   move_first_instance(w, "day", "20230102");
@@ -603,7 +604,7 @@ TEST_CASE("merged events still start their run after a push has changed the trig
 
 TEST_CASE("a backfill of a weekly rollup has the week of its date, and the key of that week") {
   keyed_world w;
-  w.push("start_on: {raw: {day: {within: $week}}}\n" + one_noop("seen: $week"));
+  w.push("start_on: {raw: {day: {within: $week}}}\n" + one_noop("params: {seen: $week}"));
   w.backfill(2, 2);
   REQUIRE(w.run() == "SUCCEEDED");
   CHECK(w.step_param("a", "seen") == R"("2023-W01")");

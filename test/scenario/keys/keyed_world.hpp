@@ -82,6 +82,14 @@ public:
     return joined(engine::views::survey::attention(reader(), all()).value().at("elements"), "kind");
   }
 
+  bool is_stalled_by(std::string_view part) const {
+    const auto list = engine::views::survey::attention(reader(), all()).value();
+    return std::ranges::any_of(list.at("elements").as_array(), [&](const auto& one) {
+      return one.at("kind") == "stalled"
+             && std::string{one.at("message").as_string()}.find(part) != std::string::npos;
+    });
+  }
+
   bool explains(const std::string& id, std::string_view part) const {
     return joined(engine::views::why_workflow(reader(), id).value().at("reasons"), "message")
              .find(part)

@@ -334,7 +334,7 @@ private:
                      "  - job: {{id: a, type: shell, script: work, retry: {{errors: 0}}, {}"
                      "announce: {{{}: {}}}}}",
                      ++output.version, output.strategy,
-                     output.waits ? "day: \"0\"" : "start_on: " + signals,
+                     output.waits ? "params: {day: '0'}" : "start_on: " + signals,
                      output.waits ? "wait_for: " + signals + ", " : "", output.name,
                      key_params(output.unit).insert(1, "ok: 1, ")),
          {.workflow = output.name});

@@ -1,7 +1,6 @@
-#include "runtime/dsl/edition.hpp"
 #include "test/scenario/keys/keyed_world.hpp"
 
-/// In edition 2, a step with `depends_on_past` waits for the repair of its previous run.
+/// A step with `depends_on_past` waits for the repair of its previous run.
 namespace tutti::scenario {
 
 using namespace engine;
@@ -14,14 +13,12 @@ public:
   using step_ids = std::vector<std::string>;
 
   static model::workflow_create_request chain(const std::string& strategy) {
-    auto request = scenario::definition(
+    return scenario::definition(
       "jobs: [job: {id: a, type: shell, command: x, retry: {errors: 0}, depends_on_past: true},"
       " job: {id: b, type: shell, command: x, retry: {errors: 0}}]\n"
       "dag: sequential\nschedule: 0 6 * * *\nrun_strategy: "
         + strategy,
       {.is_active = false});
-    dsl::apply_edition(dsl::editions.back(), request.workflow);
-    return request;
   }
 
   explicit repair_world(const model::workflow_create_request& request) {
@@ -31,14 +28,6 @@ public:
   void complete(std::int64_t instance) {
     done("a", instance);
     done("b", instance);
-  }
-
-  bool is_stalled_by(std::string_view part) const {
-    const auto list = views::survey::attention(reader(), all()).value();
-    return std::ranges::any_of(list.at("elements").as_array(), [&](const auto& one) {
-      return one.at("kind") == "stalled"
-             && std::string{one.at("message").as_string()}.find(part) != std::string::npos;
-    });
   }
 };
 

@@ -29,7 +29,7 @@ jobs: [{job: {id: a, type: shell, script: work, retry: {errors: 0}, announce: {w
 /// It announces a signal of its own name.
 void push_waiting(world& w, const std::string& id, const std::string& input) {
   w.push(fmt::format(R"(
-    day: "0"
+    params: {{day: "0"}}
     jobs:
       - job: {{id: a, type: shell, script: work, retry: {{errors: 0}}, wait_for: {{{}: {{day: $day}}}}, announce: {{{}: {{day: $day}}}}}})",
                      input, id),
@@ -109,7 +109,7 @@ void make_stale_chain(world& w) {
 /// The steps `a` and `b` announce signals of their own names. `a` waits for `raw`.
 void start_two_steps(world& w, const std::string& input_of_b) {
   w.push(fmt::format(R"(
-    day: "20260101"
+    params: {{day: "20260101"}}
     dag: sequential
     jobs:
       - job: {{id: a, type: shell, script: work, wait_for: {{raw: {{day: $day}}}}, announce: {{a: {{day: $day}}}}}}
@@ -176,7 +176,7 @@ TEST_CASE("a partition stays stale if its key succeeds without announcing it") {
     return string_at(listed.at(1), "state") + " " + string_at(listed.at(0), "state");
   };
   make_stale_chain(w);
-  w.push("day: '0'\njobs: [{job: {id: a, type: noop}}]", {.workflow = "clean"});
+  w.push("params: {day: '0'}\njobs: [{job: {id: a, type: noop}}]", {.workflow = "clean"});
   start_day(w, "clean", 0);
   start_day(w, "clean", 1);
   CHECK(states() == "present stale");
@@ -189,7 +189,7 @@ TEST_CASE("an unannounced partition is stale after retention, downstream and in 
   world w;
   w.options().retention = {.max_age_ms = 60'000};
   make_stale_chain(w);
-  w.push("day: '0'\njobs: [{job: {id: a, type: noop}}]", {.workflow = "clean"});
+  w.push("params: {day: '0'}\njobs: [{job: {id: a, type: noop}}]", {.workflow = "clean"});
   start_day(w, "clean", 1);
   w.pass(7200);
   CHECK(newest_states(w, {"clean", "report"}) == "stale stale");
@@ -228,6 +228,62 @@ TEST_CASE("a restart after the repair of an input leaves the partitions of earli
   w.restart();
   w.done("b");
   CHECK(newest_states(w, {"a", "b"}) == "present present");
+}
+
+TEST_CASE("a partition has the inputs of the failed run that wrote it") {
+  world w;
+  let_jobs_end(w, "wf");
+  const auto push_with = [&](const std::string& keys, const std::string& next_job) {
+    w.push("params: {day: '0'}\ndag: sequential\n"
+           "jobs: [job: {id: a, type: noop, announce: {wf: {day: $day}}, "
+           + keys + "}, " + next_job + "]");
+  };
+  push_with("", "");
+  start_day(w, "wf", 0);
+  send_day(w, 0);
+  push_with("wait_for: {raw: {day: $day}}",
+            "job: {id: b, type: shell, script: work, retry: {errors: 0}}");
+  start_day(w, "wf", 0);
+  REQUIRE(w.runs(2) == "SUCCEEDED FAILED");
+  CHECK(newest_states(w, {"wf"}) == "present");
+  send_day(w, 0);
+  CHECK(newest_states(w, {"wf"}) == "stale");
+  push_with("wait_for: {raw: {day: $day}}", "");
+  CHECK(rerun(w, R"("focus": "signal:wf", "states": ["stale"])") == "wf: Started 1 run");
+  CHECK(newest_states(w, {"wf"}) == "present");
+}
+
+TEST_CASE("a caller without signals of its own has the inputs of its subworkflow") {
+  world w;
+  let_jobs_end(w);
+  push_waiting(w, "inner", "raw");
+  w.push("params: {day: '0'}\njobs: [subworkflow: {id: inner}]");
+  send_day(w, 0);
+  start_day(w, "wf", 0);
+  send_day(w, 0);
+  CHECK(newest_states(w, {"inner"}) == "stale");
+  CHECK(rerun(w) == "inner: Up to date; wf: Started 1 run");
+  CHECK(newest_states(w, {"inner"}) == "present");
+}
+
+TEST_CASE("a restarted wait does not refresh a kept subworkflow") {
+  for (const auto& [below, state] : {std::pair{run_policy::restart_from_incomplete, "stale"},
+                                     {run_policy::restart_from_beginning, "present"}}) {
+    world w;
+    w.push(one_noop(), {.workflow = "child"});
+    w.push(R"(
+      params: {day: "0"}
+      dag: sequential
+      jobs:
+        - job: {id: wait, type: noop, wait_for: {raw: {day: $day}}}
+        - subworkflow: {id: child}
+        - job: {id: publish, type: noop, announce: {wf: {day: $day}}})");
+    send_day(w, 0);
+    start_day(w, "wf", 0);
+    send_day(w, 0);
+    REQUIRE(w.restart_step("wait", {}, below) == "CREATED");
+    CHECK(newest_states(w, {"wf"}) == state);
+  }
 }
 
 TEST_CASE("the later dates of a repair are listed as waiting for it") {
@@ -446,7 +502,7 @@ TEST_CASE("a start without a date is selected by the date of its input") {
 TEST_CASE("starts with the same params on different days keep their own inputs") {
   world w;
   let_jobs_end(w);
-  w.push("region: eu\n" + one_job("wait_for: {raw: {day: $RUN_DATE}}"));
+  w.push("params: {region: eu}\n" + one_job("wait_for: {raw: {day: $RUN_DATE}}"));
   for (const std::string day : {"20231114", "20231115"}) {
     send_event(w, "raw", fmt::format(R"({{"day": "{}"}})", day));
     auto request = w.start_order();
@@ -498,7 +554,7 @@ TEST_CASE("a rerun does not fill a renamed key with its default") {
   w.push("start_on: {raw: {day: $day, region: $region}}\n" + job);
   let_jobs_end(w, "wf");
   send_event(w, "raw", R"({"day": "20260101", "region": "us"})");
-  w.push("area: eu\nstart_on: {raw: {day: $day, region: $area}}\n" + job);
+  w.push("params: {area: eu}\nstart_on: {raw: {day: $day, region: $area}}\n" + job);
   CHECK(rerun(w, from_raw + R"(, "states": ["failed"])").starts_with("wf: Started 0 runs, but"));
   CHECK(instance_count(w) == 1);
 }
@@ -508,14 +564,14 @@ TEST_CASE("a rerun writes the date key in the format of the active version") {
   push_triggered(w);
   let_jobs_end(w, "wf");
   send_day(w, 0);
-  push_triggered(w, "day: '2020-05-05'");
+  push_triggered(w, "params: {day: '2020-05-05'}");
   rerun(w);
   CHECK(string_at(w.view(2).at("params").at("day"), "evaluated_result") == "2026-01-01");
 }
 
 TEST_CASE("a key is missing after a restart has moved its only instance") {
   world w;
-  push_triggered(w, "day: '20260109'");
+  push_triggered(w, "params: {day: '20260109'}");
   let_jobs_end(w, "wf");
   send_day(w, 0);
   let_jobs_end(w);

@@ -32,7 +32,7 @@ public:
       return ((waiting_ >> at) & 1U) != 0 ? ", wait_for: {raw: {day: $day}}" : "";
     };
     push(fmt::format(R"(
-      day: "0"
+      params: {{day: "0"}}
       dag: sequential
       jobs:
         - job: {{id: first, {0}{1}}}

@@ -188,7 +188,7 @@ TEST_CASE("a month needs each of its days in each region") {
 TEST_CASE("a run that waits for its hours in a loop is stale after a correction") {
   world w;
   w.push(R"(
-    day: "20260105"
+    params: {day: "20260105"}
     dag: sequential
     jobs:
       - foreach:
@@ -285,7 +285,7 @@ TEST_CASE("a partition stays stale when retention removes its run") {
   world w;
   w.options().retention = {.max_age_ms = 60'000};
   w.push(R"(
-    day: "20260101"
+    params: {day: "20260101"}
     jobs: [{job: {id: a, type: noop, wait_for: {raw: {day: $day}}, announce: {short: {day: $day}}}}])");
   send_event(w, "raw", R"({"day": "20260101"})");
   w.start();

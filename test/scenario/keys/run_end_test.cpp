@@ -1,4 +1,3 @@
-#include "runtime/engine/messages/protocol.hpp"
 #include "test/scenario/keys/keyed_world.hpp"
 
 /// Workflows that start on, or wait for, the ends of the runs of the workflow `wf`.
@@ -152,10 +151,8 @@ TEST_CASE("a workflow that nobody follows announces nothing") {
 
 TEST_CASE("a trigger from before protocol 7 is connected by the next activation") {
   followed_world w;
-  w.protocol = [] { return protocol_6; };
-  w.push_follower("next", R"("workflow:wf": {})");
-  w.succeed_on(1);
-  w.protocol = {};
+  // `next` follows `wf`, whose first run has succeeded.
+  w.load_snapshot("protocol-6-run-end-trigger");
   w.push_follower("next", R"("workflow:wf": {})");
   CHECK(w.instances("next") == 0);
   w.succeed_on(2);

@@ -1,6 +1,5 @@
 /// Writes that state the partitions that they have changed.
 
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/views/partitions/declared_signals.hpp"
 #include "runtime/views/partitions/stale_runs.hpp"
 #include "test/scenario/keys/keyed_world.hpp"
@@ -108,14 +107,6 @@ TEST_CASE("a restart announces unchanged partitions, which its first run may hav
   CHECK(w.instances("mart") == 2);
 }
 
-TEST_CASE("an unchanged partition is announced until all members are upgraded") {
-  stating_world w;
-  w.protocol = [] { return engine::protocol_6; };
-  w.load(stating_world::report("1"));
-  w.load(stating_world::report("", "1"));
-  CHECK(w.instances("mart") == 2);
-}
-
 TEST_CASE("an unchanged write keeps its table fresh") {
   stating_world w;
   declare(w, "name: 'table:dwh/orders', freshness: 1h");
@@ -168,8 +159,7 @@ TEST_CASE("rows outside the guessed period get a warning, which does not fail th
                                                  {"month: '2023-01'", 20'230'201, true},
                                                  {"region: eu", 20'230'201, false}}) {
     stating_world w;
-    w.push(fmt::format("fail_on_warning: true\nparams: {{{}}}\n", param) + one_job(),
-           {.is_strict = true});
+    w.push(fmt::format("fail_on_warning: true\nparams: {{{}}}\n", param) + one_job());
     w.done("a", w.start(),
            fmt::format(R"({{"artifacts": {{"tutti_data": {{"first_row_date": 20230102,
              "last_row_date": {}, "writes": [{{"namespace": "db", "name": "orders",

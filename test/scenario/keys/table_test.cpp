@@ -1,7 +1,6 @@
 /// Tables as signals, their checks by partition, and withdrawals.
 
 #include "runtime/engine/entities/signal/state.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/views/catalog/catalog.hpp"
 #include "runtime/views/catalog/unwritten_tables.hpp"
 #include "runtime/views/partitions/stale_runs.hpp"
@@ -185,12 +184,12 @@ TEST_CASE("a workflow that writes its own input runs a bounded number of times")
   CHECK(w.instances("fix") == 1);
 }
 
-TEST_CASE("a signal that is only named like a table keeps its spelling and its duplicates") {
+TEST_CASE("an announced table has its canonical name, and a repeated event is a duplicate") {
   table_world w;
   w.push(one_noop("announce: {'table:dwh/Orders': {n: 1}}"));
   w.start();
   w.start();
-  CHECK(w.signal("table:dwh/Orders").at("seq_id") == 1);
+  CHECK(w.signal(table_world::table).at("seq_id") == 1);
 }
 
 TEST_CASE("a table that a later step announces has no event before that") {
@@ -244,8 +243,7 @@ TEST_CASE("a table expires entirely after its last write, unless a workflow depe
 TEST_CASE("a table that nobody writes is named with the nearest one") {
   table_world w;
   w.load(1);
-  for (const auto* name :
-       {"table:dwh/ordres", "table:dw/raw.orders", "table:dwh/Orders", "orders"}) {
+  for (const auto* name : {"table:dwh/ordres", "table:dw/raw.orders", "orders"}) {
     w.push_mart(name);
     CHECK_MESSAGE(w.explains("mart", "[table:dwh/orders]"), name);
   }
@@ -269,7 +267,7 @@ TEST_CASE("a Copy step announces the day that it replaces") {
          {"where: 'd >= :RUN_DATE_MINUS_1_ISO'", "2023-01-05"},
          {"where: 'n = 1 or d = :RUN_DATE_MINUS_1_ISO'", "2023-01-05"}}) {
     table_world w;
-    w.push(one_job("copy: {" + settings + "}"));
+    w.push(one_job("params: {copy: {" + settings + "}}"));
     w.backfill(5, 5);
     w.done("a", 1, table_world::report());
     CHECK(string_at(w.signal(table_world::table).at("params"), "day") == day);
@@ -279,12 +277,12 @@ TEST_CASE("a Copy step announces the day that it replaces") {
 TEST_CASE("a date key that is no date does not load its rows as today") {
   keyed_world w;
   const std::string start_on = "start_on: {landed: {day: $day}}\n";
-  w.push(start_on + one_noop("copy: {add_columns: {day: $RUN_DATE_ISO}}"));
+  w.push(start_on + one_noop("params: {copy: {add_columns: {day: $RUN_DATE_ISO}}}"));
   w.announce("landed", R"({"day": "25032024"})");
   w.pass(1);
   w.restart(run_policy::restart_from_beginning);
   CHECK(w.run() == "FAILED");
-  w.push(start_on + one_noop("today: $RUN_DATE"));
+  w.push(start_on + one_noop("params: {today: $RUN_DATE}"));
   w.announce("landed", R"({"day": "26032024"})");
   w.pass(1);
   CHECK(w.run(2) == "SUCCEEDED");
@@ -309,8 +307,7 @@ TEST_CASE("a step waits for each day of a range, and a correction makes its run 
 
 TEST_CASE("a table lacks neither the holidays of its loader nor inputs that are no dates") {
   table_world w;
-  w.push("calendar: {holidays: [2023-01-09]}\nstart_on: {landed: {day: $day}}\n" + one_job(),
-         {.is_strict = true});
+  w.push("calendar: {holidays: [2023-01-09]}\nstart_on: {landed: {day: $day}}\n" + one_job());
   w.load(6);
   w.load(11);
   w.announce("landed", R"({"day": "latest"})");
@@ -324,7 +321,7 @@ TEST_CASE("a table lacks neither the holidays of its loader nor inputs that are 
 
 TEST_CASE("a backfill warns that it loads a withdrawn day again") {
   table_world w;
-  w.push("start_on: {landed: {day: $day, path: $file}}\n" + one_job("input: $file"));
+  w.push("start_on: {landed: {day: $day, path: $file}}\n" + one_job("params: {input: $file}"));
   for (const auto day : {1, 2}) {
     w.announce("landed", fmt::format(R"({{"day": 2023010{0}, "path": "{0}.csv"}})", day));
     w.pass(1);
@@ -341,15 +338,15 @@ TEST_CASE("a backfill warns that it loads a withdrawn day again") {
 }
 
 TEST_CASE("a write adds no event to a signal of that name from before the upgrade") {
-  for (const auto protocol : {engine::protocol_6 - 1, engine::protocol_6}) {
+  for (const auto is_old : {true, false}) {
     table_world w;
-    w.protocol = [protocol] { return protocol; };
     w.send_day(table_world::table, 1);
-    w.protocol = [] { return engine::protocol_6; };
+    if (is_old)
+      w.load_snapshot("protocol-5-table-signal");
     w.send_day(table_world::table, 2);
     w.load(3);
     CHECK(w.run() == "SUCCEEDED");
-    CHECK(w.signal(table_world::table).at("seq_id") == (protocol == engine::protocol_6 ? 3 : 2));
+    CHECK(w.signal(table_world::table).at("seq_id") == (is_old ? 2 : 3));
   }
 }
 
@@ -357,8 +354,7 @@ TEST_CASE("the offsets of wait_for count business days, also from a holiday") {
   for (const auto date : {9, 10}) {
     table_world w;
     w.push("calendar: {holidays: [2023-01-09]}\n"
-             + one_noop("wait_for: {raw: {day: {from: $RUN_DATE-2, to: $RUN_DATE}}}"),
-           {.is_strict = true});
+           + one_noop("wait_for: {raw: {day: {from: $RUN_DATE-2, to: $RUN_DATE}}}"));
     w.start_day(date);
     for (const auto day : date == 9 ? std::vector{5, 6} : std::vector{5, 6, 10}) {
       CHECK(w.run() == "IN_PROGRESS");

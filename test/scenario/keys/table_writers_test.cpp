@@ -12,7 +12,7 @@ namespace {
 class dbt_world : public keyed_world {
 public:
   void push_build(const std::string& select) {
-    push(fmt::format("description: v{}\nmodels: all\n"
+    push(fmt::format("description: v{}\nparams: {{models: all}}\n"
                      "jobs: [{{job: {{id: a, dbt: {{project: /p, select: '{}'}}}}}}]",
                      ++version_, select));
   }

@@ -13,7 +13,7 @@ namespace {
 class dag_world : public keyed_world {
 public:
   dag_world() {
-    push("schedule: 0 * * * *\nparams: {airflow_dag: '{}'}\n" + one_job(), {.is_strict = true});
+    push("schedule: 0 * * * *\nparams: {airflow_dag: '{}'}\n" + one_job());
     for (auto hour = 0; hour < 276; ++hour) {
       pass(3600);
       done("a", instances());

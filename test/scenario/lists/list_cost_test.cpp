@@ -116,14 +116,13 @@ TEST_CASE(
   CHECK(timeline_reads(12) - timeline_reads(2) <= 2UL * 8 * 10);
 }
 
-TEST_CASE("a scheduled run of a project has no more index rows than before protocol 6") {
-  const auto index_rows = [](std::uint64_t protocol) {
+TEST_CASE("the project of a scheduled run costs no further index row") {
+  const auto index_rows = [](const std::string& id) {
     list_world w;
-    w.protocol = [protocol] { return protocol; };
-    w.add({.id = "sales.load", .owner = "ana"});
+    w.add({.id = id, .owner = "ana"});
     w.pass_minutes(60);
     REQUIRE(w.rows_of('Y') == 1);
     return w.rows_with_prefix("#rt");
   };
-  CHECK(index_rows(6) == index_rows(5));
+  CHECK(index_rows("sales.load") == index_rows("load"));
 }

@@ -85,7 +85,7 @@ std::map<std::string, lines> filter_all(const list_world& w, const list_caller& 
     lists["workflows"].insert(id);
     lists[one.is_active ? "starts" : "inactive"].insert(id);
     // The index of triggers that are off starts with the upgrade.
-    if (is_production && !one.is_active && !w.protocol)
+    if (is_production && !one.is_active && w.is_upgraded)
       lists["attention"].insert("disabled" + id);
     if (is_production)
       lists["datasets"].insert(list_world::table_of(id));
@@ -212,13 +212,12 @@ void compare_lists(const list_world& w) {
 TEST_CASE("each list equals a filter over all workflows, before and after an upgrade") {
   list_world w;
   std::mt19937 random{1}; // NOLINT(bugprone-random-generator-seed): the case is repeatable
-  w.protocol = [] { return 5; };
   add_random_workflows(w, random, 30);
-  w.pass_minutes(61);
+  w.load_old_rows("protocol-5-listed-workflows"); // These workflows, after 61 minutes.
   for (const auto kind : {facet::viewer, facet::name_suffix, facet::inactive, facet::bare_table})
     CHECK(w.rows_with_prefix(rows::facet_start(kind)) == 0);
   compare_lists(w);
-  w.raise_protocol();
+  w.upgrade();
   w.finish_walks();
   REQUIRE(w.is_index_complete());
   CHECK(w.rows_with_prefix(rows::facet_start(facet::bare_table)) == w.workflows.size());
@@ -271,12 +270,10 @@ TEST_CASE("the stored sizes of groups equal a count of all workflows, also after
     CHECK(w.rows_with_prefix(group_rows_prefix())
           == (is_stored ? expected.at("elements").as_array().size() : 0));
   };
-  w.protocol = [] { return 5; };
-  for (auto number = 0; number < 201; ++number)
-    w.push(one_job(), {.workflow = fmt::format("old.w{}", number)});
   add_random_workflows(w, random, 20);
+  w.load_old_rows("protocol-5-workflow-groups"); // These workflows, and `old.w0` to `old.w200`.
   compare(false);
-  w.raise_protocol();
+  w.upgrade();
   w.finish_walks();
   w.finish_walks();
   REQUIRE(w.is_index_complete());

@@ -99,11 +99,10 @@ std::size_t reads_of_search(const list_world& w, searched_list list) {
 
 TEST_CASE("a search of signals or datasets equals a filter of the list, also after an upgrade") {
   name_search_world w;
-  w.protocol = [] { return 5; };
-  w.add_names();
+  w.load_old_rows("protocol-5-searched-names"); // After one `add_names`.
   CHECK(w.rows_with_prefix("#ng") == 0);
   w.compare_searches();
-  w.raise_protocol();
+  w.upgrade();
   w.finish_walks();
   REQUIRE(w.is_index_complete());
   w.add_names();

@@ -53,7 +53,7 @@ struct indexed_source_world : list_world {
     if (action == 0 || !views::find_source(reader(), signal).value())
       put(signal, pick({"a", "ab"}), pick({"webhook", "files", "tickets"}));
     else if (action == 1)
-      REQUIRE(ask(signal_entity(signal), delete_source{.retires = !protocol && dice() % 2 == 0}));
+      REQUIRE(ask(signal_entity(signal), delete_source{.retires = dice() % 2 == 0}));
     else if (action == 2)
       REQUIRE(ask(signal_entity(signal), count_source_rejections{.count = 3, .cause = "token"}));
     else
@@ -115,17 +115,16 @@ struct indexed_source_world : list_world {
   }
 };
 
-/// After an upgrade. Each project has a source, and one of them fails.
+/// Each project has a source, and one of them fails.
 std::map<std::string, std::size_t> reads_with_sources(int count) {
   indexed_source_world w;
-  w.protocol = [] { return 5; };
   for (auto number = 0; number < count; ++number) {
     const auto project = fmt::format("p{}", number);
     w.put(project + ".in", project, "webhook");
     w.commit(project + ".in", project, {.error = number == 2 ? "down" : ""});
   }
   w.write_files("p1.load", {"p1/day/x.csv"});
-  w.raise_protocol();
+  w.upgrade();
   w.finish_walks();
   REQUIRE(w.is_index_complete());
   std::size_t reads = 0;
@@ -154,22 +153,20 @@ std::map<std::string, std::size_t> reads_with_sources(int count) {
 
 TEST_CASE("the index of sources equals a filter over all sources, at each stage of an upgrade") {
   indexed_source_world w;
-  w.protocol = [] { return 5; };
-  w.change_and_compare(40);
+  w.load_old_rows("protocol-5-sources"); // After 40 random changes.
+  CHECK(w.compare_with_all_sources(w.reader()) > 0);
   CHECK(w.rows_with_prefix("#srx") == 0);
   w.hold_back = [](const entity_id&, const message& what) {
     return what.get_if<record_uses>() != nullptr;
   };
-  w.raise_protocol();
+  w.upgrade();
   w.change_and_compare(5);
   CHECK(!w.is_index_complete());
   w.hold_back = nullptr;
-  w.raise_protocol();
+  w.upgrade();
   w.finish_walks();
   REQUIRE(w.is_index_complete());
   w.change_and_compare(400);
-  // A new leader may not know the protocol yet.
-  w.protocol = [] { return 5; };
   const auto all = views::all_sources(w.reader(), "", 1000).value();
   for (const auto& source : all)
     REQUIRE(w.ask(signal_entity(source.definition.signal), delete_source{}));

@@ -38,7 +38,7 @@ public:
     std::string jobs;
     for (const auto& task : tasks_)
       jobs += job_of(task);
-    server.push("result_from: leaves\njobs: [" + jobs + "]", {.is_strict = true});
+    server.push("result_from: leaves\njobs: [" + jobs + "]");
     server.start();
   }
 

@@ -31,7 +31,7 @@ std::string with_call(std::string jobs, const std::string& call) {
 std::string fates_after_call(const std::string& jobs, const std::string& child_jobs) {
   world w{true};
   w.push(child_jobs, {.workflow = "child"});
-  w.push("run_strategy: parallel\n" + jobs, {.is_strict = true});
+  w.push("run_strategy: parallel\n" + jobs);
   w.starts(3);
   w.user_error("a", 1);
   w.done("a", 2, skipping_output);
@@ -80,9 +80,8 @@ TEST_CASE("a rule passes a subworkflow only if it is known to have no approval")
     w.push("jobs: [subworkflow: {id: plain}, subworkflow: {id: child}]", {.workflow = "middle"});
     w.push("jobs: [subworkflow: {id: recursive}]", {.workflow = "recursive"});
     w.push("params: {name: child}\n"
-             + with_call(jobs_after_review("trigger_rule: all_done"),
-                         "subworkflow: {id: call, workflow_id: " + id),
-           {.is_strict = true});
+           + with_call(jobs_after_review("trigger_rule: all_done"),
+                       "subworkflow: {id: call, workflow_id: " + id));
     w.start();
     w.push(reviewing_jobs, {.workflow = "child"});
     w.user_error("a");
@@ -94,8 +93,7 @@ TEST_CASE("a job in a loop can skip a subworkflow only if that has no approval")
   for (const auto has_approval : {false, true}) {
     world w;
     w.push(has_approval ? std::string{reviewing_jobs} : one_noop(), {.workflow = "child"});
-    w.push("jobs: [foreach: {id: loop, loop_params: {i: [1]}, " + jobs_after_review("") + "}]",
-           {.is_strict = true});
+    w.push("jobs: [foreach: {id: loop, loop_params: {i: [1]}, " + jobs_after_review("") + "}]");
     w.start();
     w.done("a", w.iteration("loop", 1), skipping_output);
     CHECK(w.run() == (has_approval ? "FAILED" : "SUCCEEDED"));
@@ -105,10 +103,9 @@ TEST_CASE("a job in a loop can skip a subworkflow only if that has no approval")
 TEST_CASE("no rule passes a subworkflow that has failed before it called the approval") {
   world w;
   w.push(reviewing_jobs, {.workflow = "child"});
-  w.push(jobs_after_review(""), {.workflow = "middle", .is_strict = true});
+  w.push(jobs_after_review(""), {.workflow = "middle"});
   w.push(with_call(jobs_after_review("trigger_rule: all_done"),
-                   "subworkflow: {id: call, workflow_id: middle"),
-         {.is_strict = true});
+                   "subworkflow: {id: call, workflow_id: middle"));
   w.start();
   w.done("a");
   w.user_error("a", {1, 0, "middle"});
@@ -119,13 +116,80 @@ TEST_CASE("no rule passes the approval of a subworkflow that was stopped in its 
   world w;
   w.push(std::string{"run_strategy: sequential\n"} + reviewing_jobs, {.workflow = "child"});
   w.start("child");
-  w.push(jobs_after_review("trigger_rule: all_done"), {.is_strict = true});
+  w.push(jobs_after_review("trigger_rule: all_done"));
   w.start();
   w.done("a");
   REQUIRE(w.run({2, 0, "child"}) == "CREATED");
   w.stop({2, 0, "child"});
   CHECK(w.attempts("call") == "#1 STOPPED");
   CHECK_FALSE(w.has_job("z"));
+}
+
+TEST_CASE("no rule or skip passes the approval of the active version of a subworkflow") {
+  const std::string unreached = "dag: sequential, jobs: [job: {id: a, type: shell, command: work, "
+                                "retry: {errors: 0}}, subworkflow: {id: child}]";
+  for (const auto& [form, skips] : {std::pair<std::string, bool>{"direct", false},
+                                    {"nested", false},
+                                    {"nested", true},
+                                    {"loop", true}}) {
+    INFO(form, " ", skips);
+    world w;
+    w.push(reviewing_jobs, {.workflow = "child"});
+    w.push(one_noop(), {.workflow = "child"});
+    w.push(jobs_after_review(""), {.workflow = "middle"});
+    const std::string first = form == "loop"
+                                ? "foreach: {id: each, loop_params: {i: [1]}, " + unreached + "}"
+                              : form == "nested"
+                                ? "subworkflow: {id: middle}"
+                                : "job: {id: a, type: shell, command: work, retry: {errors: 0}}, "
+                                  "subworkflow: {id: child}";
+    w.push("result_from: leaves\ndag: sequential\njobs: [" + first
+           + ", job: {id: ship, type: noop, trigger_rule: all_done}]");
+    for (const auto has_approval : {false, true}) {
+      const auto instance = w.start();
+      const auto owner = form == "loop" ? w.iteration("each", 1, instance)
+                                        : run_at{instance, 0, form == "nested" ? "middle" : "wf"};
+      if (skips)
+        w.done("a", owner, skipping_output);
+      else
+        w.user_error("a", owner);
+      CHECK(w.run(instance) == (has_approval ? "FAILED" : "SUCCEEDED"));
+      CHECK(doctest::String{w.steps(instance).c_str()}
+            == doctest::Contains(has_approval ? "ship NC" : "ship#1 SUCCEEDED"));
+      REQUIRE(w.ask(engine::workflow_entity("child"),
+                    engine::change_activation{.version = "1", .caller = "ana"}));
+    }
+  }
+}
+
+TEST_CASE("a job skips the approval of a child that nothing waits for") {
+  world w;
+  w.push("dag: sequential\njobs: [job: {id: a, type: shell, command: work}, "
+         "job: {id: gate, approval: {prompt: Ship}}]",
+         {.workflow = "child"});
+  w.push("jobs: [subworkflow: {id: child, sync: false}]");
+  w.start();
+  w.done("a", {1, 0, "child"}, skipping_output);
+  CHECK(w.run({1, 0, "child"}) == "SUCCEEDED");
+}
+
+TEST_CASE("a rule passes a computed subworkflow only if a param of the run names a plain one") {
+  for (const auto& [call, passes] :
+       {std::pair{"subworkflow: {id: call, workflow_id: $callee", true},
+        {"subworkflow: {id: call, workflow_id: $callee, params: {callee: child}", false},
+        {"foreach: {id: call, loop_params: {callee: [child]}, "
+         "jobs: [subworkflow: {id: inner, workflow_id: $callee}]",
+         false}}) {
+    INFO(call);
+    world w;
+    w.push(one_noop(), {.workflow = "plain"});
+    w.push(reviewing_jobs, {.workflow = "child"});
+    w.push("params: {callee: plain}\n"
+           + with_call(jobs_after_review("trigger_rule: all_done"), call));
+    w.start();
+    w.user_error("a");
+    CHECK(w.has_job("z") == passes);
+  }
 }
 
 } // namespace tutti::scenario

@@ -33,7 +33,7 @@ std::string rule_loop(const std::string& body, const std::string& keys) {
 class rule_world : public world {
 public:
   explicit rule_world(const std::string& job_list, const std::string& keys = {}) {
-    push(keys + "\njobs: [" + job_list + "]", {.is_strict = true});
+    push(keys + "\njobs: [" + job_list + "]");
     start();
   }
 
@@ -57,10 +57,9 @@ class parent_world : public world {
 public:
   parent_world(const std::string& own_jobs, const std::string& child_jobs, bool keeps_memory)
     : world(keeps_memory) {
-    push("result_from: leaves\njobs: [" + child_jobs + "]",
-         {.workflow = "child", .is_strict = true});
+    push("result_from: leaves\njobs: [" + child_jobs + "]", {.workflow = "child"});
     push("jobs: [subworkflow: {id: child}]", {.workflow = "middle"});
-    push("result_from: leaves\njobs: [" + own_jobs + "]", {.is_strict = true});
+    push("result_from: leaves\njobs: [" + own_jobs + "]");
     start();
   }
 
@@ -104,7 +103,7 @@ TEST_CASE("a restart with a new version repeats the cleanup") {
   rule_world w{work_and_cleanup()};
   w.user_error("a");
   w.done("z");
-  w.push("description: fixed\njobs: [" + work_and_cleanup() + "]", {.is_strict = true});
+  w.push("description: fixed\njobs: [" + work_and_cleanup() + "]");
   engine::restart_instance request;
   request.policy = run_policy::restart_from_incomplete;
   request.version.emplace().name = "latest";

@@ -10,8 +10,7 @@ constexpr auto skipped_poll = R"({"tutti_outcome": {"status": "skipped"}})";
 void start_polling_loop(world& w, const std::string& poll_keys,
                         const std::string& other_jobs = {}) {
   w.push("jobs: [while: {id: loop, loop_params: {n: 0}, condition: n < 2, jobs: [" + other_jobs
-           + "job: {id: poll, type: shell, command: work, " + poll_keys + "}]}]",
-         {.is_strict = true});
+         + "job: {id: poll, type: shell, command: work, " + poll_keys + "}]}]");
   w.start();
 }
 

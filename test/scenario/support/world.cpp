@@ -2,7 +2,7 @@
 
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/views/partitions/input_versions.hpp"
-#include "test/scenario/support/default_edition.hpp"
+#include "test/scenario/support/yaml_format.hpp"
 
 #include <algorithm>
 #include <exception>
@@ -90,8 +90,8 @@ void add_signals(std::vector<model::step>& steps, const beyond_yaml& more) {
 } // namespace
 
 model::workflow_create_request definition(std::string_view keys, const beyond_yaml& more) {
-  const auto edition = more.is_strict ? "tutti: 1\n" : default_edition::yaml_line();
-  auto read = dsl::read_workflow(edition + document(keys, more.workflow));
+  const auto* format = maestro_format::is_selected() ? "" : "tutti: 2\n";
+  auto read = dsl::read_workflow(format + document(keys, more.workflow));
   REQUIRE_MESSAGE(read, (read ? std::string{} : read.error().message));
   if (more.step_concurrency)
     read->properties->step_concurrency = more.step_concurrency;

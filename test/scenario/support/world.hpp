@@ -46,7 +46,6 @@ struct beyond_yaml {
   std::map<std::string, std::string> outputs = {};       ///< signals that a step announces
   std::string triggers = {};                             ///< signal triggers of the workflow
   std::map<std::string, model::trigger_rule> rules = {}; ///< of top-level steps
-  bool is_strict = false;
 };
 
 /// Workflows are called `wf` unless said otherwise. Every test case runs twice: once with entities

@@ -29,18 +29,17 @@ std::set<std::string> all_affected(const world& w, const std::string& focus) {
 
 TEST_CASE("the index is not complete until every older workflow is in it") {
   use_world w;
-  w.protocol = [] { return 5; };
-  w.push(one_noop("announce: {s: {n: 1}}"));
+  w.load_old_rows("protocol-5-announcing-workflow"); // The step `a` of `wf` announces `s`.
   CHECK(w.rows_with_prefix("eN") + w.rows_with_prefix("eA") == 0);
   w.hold_back = [](const entity_id&, const message& what) {
     return what.get_if<record_uses>() != nullptr;
   };
-  w.raise_protocol();
+  w.upgrade();
   w.finish_walks();
   CHECK(views::survey::lineage(w.reader(), {.focus = "s"})->is_incomplete);
   CHECK(w.users_of_signal("s") == "wf a announces");
   w.hold_back = nullptr;
-  w.raise_protocol();
+  w.upgrade();
   w.finish_walks();
   CHECK(!views::survey::lineage(w.reader(), {.focus = "s"})->is_incomplete);
   CHECK(w.users_of_signal("s") == "wf a announces");

@@ -42,18 +42,21 @@ constexpr std::string_view computed_name = "${name}";
 class use_model {
 public:
   explicit use_model(std::uint64_t seed) : world_(seed % 2 == 0), random_(seed) {
-    world_.protocol = [] { return 5; };
     for (const auto* name : used_names) {
       world_.push(one_noop(), {.workflow = name});
       world_.announce(name, R"({"n": 1})");
+      model::job_template shared;
+      auto& definition = shared.definition.emplace();
+      definition.job_type = std::string{name};
+      definition.version = std::string{"default"};
+      definition.step_type = model::step_type::shell;
+      definition.params.emplace().set("script", model::make_param({std::string{"x"}}));
+      REQUIRE(world_.ask(template_entity(name), put_job_template{shared}));
     }
   }
 
   void run() {
-    const auto upgrade_round = random_() % 20;
     for (std::size_t round = 0; round < 50; ++round) {
-      if (round == upgrade_round)
-        world_.raise_protocol();
       act("w" + std::to_string(random_() % 5));
       compare();
     }
@@ -114,7 +117,7 @@ private:
         .append(line.replace(line.find('@'), 1, name))
         .append("\n");
     }
-    world_.push(yaml, {.workflow = id, .is_strict = true});
+    world_.push(yaml, {.workflow = id});
     workflow.select(workflow.versions.size());
   }
 
@@ -123,10 +126,9 @@ private:
     auto request = world_.start_order();
     request.version = "default";
     request.request.run_params = model::param_map{{"name", model::make_param(model::value{name})}};
-    REQUIRE(world_.start_with(std::move(request), id));
+    const auto instance = world_.start_with(std::move(request), id).value().instance_id;
+    REQUIRE(world_.run({instance, 0, id}) != "CREATED");
     world_.stop_all(id);
-    if (world_.protocol)
-      return;
     auto& workflow = workflows_.at(id);
     if (!std::exchange(workflow.has_run, true))
       workflow.computed = {};
@@ -176,7 +178,7 @@ private:
 
 } // namespace
 
-TEST_CASE("the index of uses equals a scan after pushes, runs, deletions and an upgrade") {
+TEST_CASE("the index of uses equals a scan after pushes, runs and deletions") {
   run_model_seeds("1..6", [](std::uint64_t seed) { use_model{seed}.run(); });
 }
 

@@ -38,8 +38,16 @@ public:
     return !engine::views::read_dependents(reader(), {.name = "s", .index_only = true})->incomplete;
   }
 
-  void raise_protocol() {
-    protocol = nullptr;
+  bool is_upgraded = true; ///< false while the rows are those of an older release
+
+  void load_old_rows(const std::string& snapshot) {
+    load_snapshot(snapshot);
+    is_upgraded = false;
+  }
+
+  /// Wakes each census, as a new leader does.
+  void upgrade() {
+    is_upgraded = true;
     for (engine::shard_no shard = 0; shard < options().shards; ++shard)
       post(engine::census_entity(shard), engine::make_message(engine::resume_entity{}));
     settle();

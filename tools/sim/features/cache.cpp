@@ -42,7 +42,7 @@ public:
     : feature(std::move(context)),
       is_disturbed_(!is_broken() && dice(2) == 0) {
     enqueue_push(R"(
-tutti: 1
+tutti: 2
 workflow:
   id: cache
   owner: sim

@@ -86,7 +86,7 @@ private:
   void push(bool opens_tomorrow) {
     const auto offset_min = (tomorrow_ * calendar_day_ms - midnight_) / 60'000;
     auto request
-      = dsl::read_workflow(fmt::format(R"(tutti: 1
+      = dsl::read_workflow(fmt::format(R"(tutti: 2
 workflow: {{id: calendars, owner: sim, run_strategy: parallel, calendar: {{weekdays: MON-SUN}},
   schedule: "0/10 * * * * ?", timezone: "{}{:02}:{:02}", jobs: [job: {{id: a, type: noop}}]}})",
                                        offset_min < 0 ? '-' : '+', std::abs(offset_min) / 60,

@@ -31,7 +31,7 @@ class corrections_feature final : public feature {
 public:
   explicit corrections_feature(feature_context context) : feature(std::move(context)) {
     enqueue_push(R"(
-tutti: 1
+tutti: 2
 workflow:
   id: corrections
   owner: sim

@@ -19,7 +19,7 @@ constexpr auto generated_workflow = "generated-steps";
 class generated_steps_feature final : public feature {
 public:
   explicit generated_steps_feature(feature_context context) : feature(std::move(context)) {
-    enqueue_push(R"(tutti: 1
+    enqueue_push(R"(tutti: 2
 workflow: {id: generated-steps, owner: sim, params: {n: 0}, dag: sequential, jobs: [
   job: {id: name, type: noop, generated: true, params: {tutti_fingerprint: a, value: t$n}},
   job: {id: path, type: noop, generated: true, params: {tutti_fingerprint: b, value: $name__value}},

@@ -132,7 +132,7 @@ private:
 
   void push() {
     const auto* triggers = batches_ ? "{holds-a: {}, holds-b: {}}" : "{holds-a: {}}, {holds-b: {}}";
-    auto request = dsl::read_workflow(fmt::format(R"(tutti: 1
+    auto request = dsl::read_workflow(fmt::format(R"(tutti: 2
 workflow: {{id: holds, owner: sim, run_strategy: sequential, hold_triggers: true, catchup: {},
   schedule: "0/2 * * * * ?", start_on: [{}, {{holds-c: {{}}}}],
   jobs: [job: {{id: a, type: sleep, sleep_seconds: 3}}]}})",

@@ -98,7 +98,7 @@ private:
                           1 + dice(declares_limits ? 3 : 20), settings);
     }
     enqueue_push(
-      fmt::format("tutti: 1\nworkflow: {{id: {}, owner: sim, run_strategy: parallel, jobs: [{}]}}",
+      fmt::format("tutti: 2\nworkflow: {{id: {}, owner: sim, run_strategy: parallel, jobs: [{}]}}",
                   limits_workflow, jobs));
     enqueue_start(limits_workflow);
     enqueue_start(limits_workflow);

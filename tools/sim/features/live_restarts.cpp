@@ -57,7 +57,7 @@ public:
 
 private:
   void push_version() {
-    enqueue_push(fmt::format(R"(tutti: 1
+    enqueue_push(fmt::format(R"(tutti: 2
 workflow: {{id: live-restarts, owner: sim, params: {{left: {}}}, jobs: [
   job: {{id: other, type: sleep, sleep_seconds: 120}},
   job: {{id: first, type: noop, params: {{'!n<long>': step_attempt_id}}, transition: [second]}},

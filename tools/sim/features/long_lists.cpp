@@ -38,7 +38,7 @@ public:
       pages[n]
         = fmt::format(R"({{"workflow_id":"long-lists","instance_id":1,"sha256":"{}","size":{}}})",
                       std::string(64, static_cast<char>('0' + n)), list_blob(n).size());
-    enqueue_push(fmt::format(R"(tutti: 1
+    enqueue_push(fmt::format(R"(tutti: 2
 workflow: {{id: long-lists, owner: sim, dag: sequential, jobs: [
   job: {{id: list, type: noop, params: {{items: 'tutti-blob:{{"list_length":6,"pages":[{}]}}'}}}},
   foreach: {{id: over_stored_list, concurrency: 4, loop_params: {{item: '${{items@list}}'}}, jobs: [

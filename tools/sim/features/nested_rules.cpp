@@ -83,7 +83,7 @@ public:
 
 private:
   void push_jobs(const std::string& id, const std::string& keys) {
-    enqueue_push("tutti: 1\nworkflow: {id: " + id + ", owner: sim, run_strategy: parallel, " + keys
+    enqueue_push("tutti: 2\nworkflow: {id: " + id + ", owner: sim, run_strategy: parallel, " + keys
                  + "}");
   }
 

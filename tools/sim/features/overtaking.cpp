@@ -38,7 +38,7 @@ public:
           tag, weight, 3 - weight + dice(3));
     }
     enqueue_limit("loop_gate", 0);
-    enqueue_push(fmt::format("tutti: 1\nworkflow: {{id: {}, owner: sim, jobs: [{}]}}",
+    enqueue_push(fmt::format("tutti: 2\nworkflow: {{id: {}, owner: sim, jobs: [{}]}}",
                              overtaking_workflow, jobs));
     enqueue_start(overtaking_workflow);
   }

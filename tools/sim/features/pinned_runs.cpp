@@ -71,7 +71,7 @@ std::vector<engine::project_object> pinned_files(const std::string& label, std::
 /// Every step and template has the label of its version, and a run with all its subworkflows has
 /// only the labels of its own deployment.
 ///
-/// `unpinned-runs` deploys in edition 1.
+/// `unpinned-runs` makes a run use the versions that are active when its steps start.
 class pinned_runs_feature final : public deploying_feature {
 public:
   using deploying_feature::deploying_feature;

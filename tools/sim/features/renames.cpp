@@ -27,7 +27,7 @@ public:
 
 private:
   void push_child(const std::string& other_ids) {
-    enqueue_push("tutti: 1\nworkflow: {id: renames-child, owner: sim, renamed_from: " + other_ids
+    enqueue_push("tutti: 2\nworkflow: {id: renames-child, owner: sim, renamed_from: " + other_ids
                  + ", jobs: [job: {id: renamed_load, type: noop}]}");
   }
 

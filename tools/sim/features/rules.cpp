@@ -55,7 +55,7 @@ public:
     std::string jobs;
     for (std::size_t at = 0; at < ruled_step_count; ++at)
       jobs += job(at);
-    enqueue_push(fmt::format("tutti: 1\n"
+    enqueue_push(fmt::format("tutti: 2\n"
                              R"(workflow: {{id: rules, owner: sim, run_strategy: parallel, jobs: [{}
           foreach: {{id: loop, concurrency: 1, ranges: {{i: {{from: 0, to: 2}}}}, transition: [early],
                     jobs: [job: {{id: nap, type: sleep, sleep_seconds: 2}}]}},

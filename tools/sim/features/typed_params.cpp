@@ -21,7 +21,7 @@ constexpr auto typed_workflow = "typed-params";
 class typed_params_feature final : public feature {
 public:
   explicit typed_params_feature(feature_context context) : feature(std::move(context)) {
-    enqueue_push(R"(tutti: 1
+    enqueue_push(R"(tutti: 2
 workflow: {id: typed-params, owner: sim, params: {country: de, data: ''},
   param_schema: {country: {enum: [de, fr]}, data: {format: file}},
   jobs: [job: {id: typed_load, type: noop}]})");

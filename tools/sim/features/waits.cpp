@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::int64_t waiting_run_count = 5;
 
-/// The jobs of a step with `depends_on_past` fail in edition 2. A user restarts the failed run
+/// The jobs of a step with `depends_on_past` fail. A user restarts the failed run
 /// after the later runs have taken all slots.
 ///
 /// A job starts only after that of the previous run has succeeded. A step never fails without a

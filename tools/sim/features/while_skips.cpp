@@ -25,7 +25,7 @@ constexpr auto counted_poll = "skipping_counted_poll";
 class while_skips_feature final : public feature {
 public:
   explicit while_skips_feature(feature_context context) : feature(std::move(context)) {
-    enqueue_push(R"(tutti: 1
+    enqueue_push(R"(tutti: 2
 workflow: {id: while-skips, owner: sim, run_strategy: parallel, jobs: [
   while: {id: lone, loop_params: {n: 0}, condition: n < 3, jobs: [
     job: {id: skipping_lone_poll, type: shell, script: work},
