@@ -229,7 +229,7 @@ def test_a_file_is_read_in_parallel_and_checked(start_node, minio, s3, tmp_path,
     s3.rule = lambda sent: (
         sent.headers.get("Range", "").startswith("bytes=0-") and (206, s3.forward(sent)[2][::-1])
     )
-    failed = node.tutti("run", "files", code=1)
+    failed = node.tutti("run", "--", "files", code=1)
     assert "digest" in failed.stdout + failed.stderr
 
 
