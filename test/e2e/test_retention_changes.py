@@ -28,14 +28,14 @@ def make_history(node, name, instances):
 
 def test_a_push_says_how_many_instances_it_will_remove_and_when(node):
     make_history(node, "thirty", 3)
-    short = document("thirty", "retention: {max_age: 30},", "is_active: false")
+    short = document("thirty", "retention: {max_age: 30s},", "is_active: false")
     assert (
         "3 instances will be removed" in node.tutti("validate", "--remote", node.file(short)).stderr
     )
     said = node.push(short).stderr
     assert "3 instances will be removed permanently in 24h" in said
     assert "set retention: {}" in said
-    assert "Changed retention from {} to {max_age: 30}" in json.dumps(
+    assert 'Changed retention from {} to {max_age: "30s"}' in str(
         node.get("/workflows/thirty/timeline")
     )
     assert [x["kind"] for x in node.get("/attention?workflow=thirty")["elements"]] == ["retention"]
