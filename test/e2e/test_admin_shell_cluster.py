@@ -144,4 +144,4 @@ def test_each_command_demands_the_role_that_it_names_and_acts_are_audited(start_
                 assert f"{command['needs']} on cluster" in answer.json["message"]
     assert "shell-act act=compact user=admin from=127.0.0.1" in node.log.read_text()
     ask(node, "log-level warning --yes")
-    eventually(lambda: "word=warning" in shell(node, "-e", "audit").stdout)
+    eventually(lambda: "word=warning" in shell(node, "-e", "admin audit").stdout)

@@ -244,19 +244,17 @@ def test_a_connection_is_used_by_the_workflows_that_inherit_it(node):
     push(
         node,
         "inherits",
-        {"type": "mirror", "params": {"copy": {"mode": "append", "from": {"connection": "shop"}}}},
+        {"type": "mirror", "copy": {"mode": "append", "from": {"connection": "shop"}}},
     )
     push(
         node,
         "overrides",
         {
             "type": "mirror",
-            "params": {
-                "copy": {
-                    "mode": "append",
-                    "from": {"connection": "shop"},
-                    "to": {"connection": "shop"},
-                }
+            "copy": {
+                "mode": "append",
+                "from": {"connection": "shop"},
+                "to": {"connection": "shop"},
             },
         },
     )

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from yaml_format import maestro_format
 
 ROWS = """
 workflow:
@@ -51,7 +52,8 @@ def test_loop_rows_survives_conversion_to_json_and_back(node):
     assert stored["steps"][1]["foreach"]["params"]["loop_params"]["rows"] is True
     yaml = node.get("/workflows/converted/versions/latest/yaml")["yaml"]
     assert "loop_rows:" in yaml
-    node.push(yaml)
+    with maestro_format():
+        node.push(yaml)
     assert node.get("/workflows/converted/versions/latest")["workflow"] == stored
 
 

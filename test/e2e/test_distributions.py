@@ -56,9 +56,15 @@ def test_ubuntu_has_an_alternative_of_each_dependency(tmp_path, os_release):
     ]
 
 
-def test_debian_also_gets_the_browser_and_clang_tidy(tmp_path):
+def test_debian_also_gets_the_browser_and_the_linters(tmp_path):
     only_debian = {*requested_packages(tmp_path, DEBIAN)} - {*requested_packages(tmp_path, UBUNTU)}
-    assert only_debian == {"chromium", "chromium-headless-shell", "clang-tidy-22"}
+    assert only_debian == {
+        "chromium",
+        "chromium-headless-shell",
+        "clang-tidy-22",
+        "rust-clippy (>= 1.81) | rust-web-clippy",
+        "rustfmt (>= 1.81) | rustfmt-web",
+    }
 
 
 def test_versioned_rust_packages_are_installed_only_once(tmp_path):

@@ -3,25 +3,26 @@
 import json
 
 import pytest
-from yaml_format import maestro_format
 
-CHILD = "workflow: {id: %s-child, owner: ana, params: {t: inner}, jobs: [job: {id: a, type: noop}]}"
+# A conversion from JSON writes this format.
+pytestmark = pytest.mark.usefixtures("in_maestro_format")
+
+CHILD = "workflow: {id: %s-child, owner: ana, t: inner, jobs: [job: {id: a, type: noop}]}"
 PARENT = """workflow:
   id: %s
   owner: ana
-  params: {price: US$$t}
+  price: US$$t
   jobs:
     - subworkflow:
         id: sub
         workflow_id: %s-child
-        params:
-          late: $${t}
-          four: $$$$x
-          copied: ${price}
-          mixed: ${price}/$${t}/${price}
-          items: ["$${t}", $price]
-          pairs: {k: "$${t}"}
-          nested: {k: "$${t}", count: 1}
+        late: $${t}
+        four: $$$$x
+        copied: ${price}
+        mixed: ${price}/$${t}/${price}
+        items: ["$${t}", $price]
+        pairs: {k: "$${t}"}
+        nested: {k: "$${t}", count: 1}
 """
 
 
@@ -60,7 +61,6 @@ def test_a_child_reads_again_only_what_a_json_step_spells_out(node, form, late, 
 
 
 @pytest.mark.parametrize("form", ["json", "yaml"])
-@maestro_format()
 def test_convert_keeps_the_meaning_of_dollars(node, form):
     path = definition(node, form)
     before = path.read_text() if form == "json" else node.tutti("workflow", "convert", path).stdout

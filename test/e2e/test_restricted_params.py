@@ -7,7 +7,7 @@ from harness import eventually
 from login_harness import LoginNode
 from role_harness import MANUAL, User, grant, texts
 from secret_harness import serving, set_secret
-from yaml_format import maestro_format
+from yaml_format import is_maestro_format, maestro_format
 
 AGAIN = {"restart_policy": "RESTART_FROM_BEGINNING"}
 ONE_DAY = {"from": "2026-01-01", "to": "2026-01-01", "daily": True}
@@ -42,7 +42,9 @@ def bob(node):
 
 
 def with_params(keys):
-    """Moves the keys that are no settings into `params`."""
+    """Moves the keys that are no settings into `params`, in the strict format."""
+    if is_maestro_format():
+        return keys
     settings = {name: value for name, value in keys.items() if name in SETTINGS}
     params = {name: value for name, value in keys.items() if name not in SETTINGS}
     return settings | ({"params": params} if params else {})
