@@ -51,9 +51,4 @@ test('an error in a subworkflow in a loop is found in the log, the timeline and 
   for (const name of ['shop=oslo', 'sub']) await button(page, `Contents of ${name}`).click();
   await link(page, 'load').click();
   await expect(page).toHaveURL('/w/tree_child/1?node=load');
-
-  await test.step('a link of 0.4.0 counts lines from an offset, here within line 10', async () => {
-    await page.goto('/w/tree_child/1/load?stream=stdout&from=19#L12');
-    await expect(log.locator('[aria-current] > span')).toHaveText('21');
-  });
 });

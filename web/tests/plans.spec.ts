@@ -194,24 +194,13 @@ test('the iterations of a running loop are not retried twice', async ({ page, no
   await node.call('PUT', '/workflows/live/actions/stop');
 });
 
-test('all runs can be stopped although new ones keep coming, and during an upgrade', async ({
-  page,
-  node,
-}) => {
+test('all runs can be stopped although new ones keep coming', async ({ page, node }) => {
   await node.push('workflow: {id: flood, owner: plans, jobs: [job: {id: a, type: noop}]}');
   await node.call('PUT', '/workflows/flood/actions/pause');
   for (let i = 0; i < 2; i++) await node.start('flood');
   await page.goto('/w/flood');
 
-  // A member of release 0.3.0 would apply a dry run.
-  const changes: string[] = [];
-  page.on('request', (request) => request.method() === 'GET' || changes.push(request.url()));
-  await page.route('**/capabilities', (route) => route.fulfill({ status: 404 }), { times: 1 });
   await button(page, 'Stop all…').click();
-  await expect(button(page, 'Stop all without a plan')).toBeVisible();
-  expect(changes).toEqual([]);
-
-  await button(page, 'Try again').click();
   await expect(region(page, 'Plan').getByRole('link')).toHaveText(['flood/1', 'flood/2']);
   await node.start('flood');
   await button(page, 'Stop all').click();

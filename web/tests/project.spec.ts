@@ -75,8 +75,8 @@ test('an administrator manages quotas, members, environments and dependents @nig
     node.token = makeToken(node, 'ana', '--admin');
     await node.push(workflow('sales.old'));
     const files = { 'daily.yaml': workflow('sales.daily') };
-    await deploy(node, 'sales', files, { edition: 2 });
-    await deploy(node, 'sales', { ...files, 'api.yaml': workflow('sales.api') }, { edition: 2 });
+    await deploy(node, 'sales', files);
+    await deploy(node, 'sales', { ...files, 'api.yaml': workflow('sales.api') });
     for (const id of ['hr.report', 'sales.inside'])
       await node.push(
         `workflow: {id: ${id}, jobs: [subworkflow: {id: a, workflow_id: sales.api}]}`,

@@ -222,7 +222,7 @@ test('parameters and rows show their spaces @nightly', async ({ page, node }) =>
 
 test('the catalog offers a command only for the list that it prints @nightly', async ({ page }) => {
   await page.goto('/s');
-  await expect(button(page, 'Copy as CLI')).toHaveAttribute('title', 'tutti signal --list');
+  await expect(button(page, 'Copy as CLI')).toHaveAttribute('title', 'tutti signal list');
   await link(page, 'Tables and files').click();
   await region(page, 'Tables and files').waitFor();
   await expect(button(page, 'Copy as CLI')).toHaveCount(0);

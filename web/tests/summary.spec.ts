@@ -199,7 +199,6 @@ test('the link of the panel names its step, in a browser and in a command', asyn
       { step_id: 'invert', workflow_id: call?.workflow_id },
     ],
   ] as const) {
-    // Earlier releases had a page at this URL.
     await page.goto(`${node.url}/w/${path}`);
     await expect(page).toHaveURL(/\?node=/);
     await button(page, 'Copy link').click();

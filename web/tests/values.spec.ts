@@ -96,7 +96,7 @@ test('the results of a Python run have the files that it has written', async ({ 
   const cwd = join(node.folder, 'report');
   await mkdir(cwd);
   const source = `import pathlib, tutti
-@tutti.workflow(edition=2, dynamic=True)
+@tutti.workflow(dynamic=True)
 def report():
     pathlib.Path("total.csv").write_text("42")`;
   await writeFile(join(cwd, 'report.py'), source);

@@ -73,18 +73,6 @@ interface Options {
   inProduction?: boolean;
 }
 
-let isPlanning = false;
-
-/** False while the cluster has a member that would ignore `dry_run` and apply the request. */
-export async function supportsPlans() {
-  try {
-    isPlanning ||= (await request('GET', '/capabilities')).capabilities.includes('plans');
-  } catch (error) {
-    if (!(error instanceof ApiError && error.status === 404)) throw error;
-  }
-  return isPlanning;
-}
-
 /** The results of dry runs and validations are shown by their callers. */
 const isChange = (method: string, route: string, query?: Query) =>
   method !== 'GET' && !query?.dry_run && !route.startsWith('/workflows/actions/validate');
@@ -103,10 +91,6 @@ export async function send(
   route: string,
   { query, body, signal, token, inProduction }: Options = {},
 ): Promise<unknown> {
-  if (query?.expected_version !== undefined && !(await supportsPlans())) {
-    query = { ...query, expected_version: undefined, expected_modify_time: undefined };
-    warn(['The cluster is being upgraded, so it cannot check for changes by other users.']);
-  }
   const headers = new Headers({ Accept: 'application/json, application/problem+json, */*' });
   if (ENVIRONMENT && !inProduction) {
     headers.set('Tutti-Environment', ENVIRONMENT);

@@ -43,7 +43,7 @@ test('a name and its address mean the same place', () => {
 });
 
 test('a name that begins with a dash is no option of a command', () => {
-  expect(cli('permits', ...operand('--remove'), 2)).toBe('tutti permits -- --remove 2');
+  expect(cli('limit', 'set', ...operand('--remove'), 2)).toBe('tutti limit set -- --remove 2');
 });
 
 test('a rhythm has no time of day, which would be that of another zone', () => {

@@ -1,4 +1,4 @@
-import { send, supportsPlans } from '../api/client';
+import { send } from '../api/client';
 import type { Permission } from '../api/permissions';
 import { instancePath } from '../api/routes';
 import type { Progress, Reason, Remedy } from '../api/types';
@@ -77,7 +77,7 @@ export function RemedyButton({
       done,
     });
   const apply = async () => {
-    const isChecked = path.endsWith('/actions/bypass') && (await supportsPlans());
+    const isChecked = path.endsWith('/actions/bypass');
     await send(method, path, { body, query: isChecked ? { ...shownFor(action, run) } : undefined });
     return done();
   };

@@ -109,7 +109,6 @@ function BulkDialog(props: BulkRequest & { onClose: () => void }) {
       isEmpty={({ counts, unplanned_count }) =>
         !counts.pending && !counts.waiting && !unplanned_count
       }
-      needsPlan
       onClose={onClose}
     >
       {(plan) => <BulkItems items={plan.items} isPlan />}

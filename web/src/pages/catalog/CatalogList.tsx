@@ -83,7 +83,7 @@ export function CatalogList({ kind }: { kind: CatalogEntry['kind'] }) {
     <Page
       className="p-signals p-catalog"
       crumbs={[{ label: 'Catalog' }]}
-      cli={hasCommand ? cli('signal', ...(q ? ['lineage', '--match', q] : ['--list'])) : undefined}
+      cli={hasCommand ? cli('signal', ...(q ? ['lineage', '--match', q] : ['list'])) : undefined}
     >
       <div className="title">
         <h1>Catalog</h1>

@@ -12,7 +12,7 @@ const PYTHON = `import tutti
 def greet(name: str) -> None:
     print("hello", name)
 
-@tutti.workflow(edition=2)
+@tutti.workflow
 def hello() -> None:
     greet("world")`;
 

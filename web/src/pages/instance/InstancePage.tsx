@@ -52,9 +52,9 @@ const REASONS_MAX = 3;
 
 const firstTab = (run: Progress) => (run.steps.some((step) => step.dynamic) ? 'timeline' : 'graph');
 
-/** An address without a tab can have the filters of the log or the timeline. */
-function tabOf({ tab, log, q, node }: UrlQuery, run: Progress): Tab {
-  const implied = log ? 'log' : q ? 'timeline' : firstTab(run);
+/** An address without a tab can have the filter of the timeline. */
+function tabOf({ tab, q, node }: UrlQuery, run: Progress): Tab {
+  const implied = q ? 'timeline' : firstTab(run);
   return keyIn(TABS, tab) ?? (node || onlyStepOf(run) ? 'graph' : implied);
 }
 

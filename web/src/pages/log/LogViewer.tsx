@@ -12,7 +12,6 @@ import { Empty, Loaded, Loading } from '../../ui/states';
 import { LogFooter } from './LogFooter';
 import { contextQuery, LogLines } from './LogLines';
 import { readPage, type LogSource } from './readLog';
-import { useLineLink } from './useLineLink';
 import { useLogWindow } from './useLogWindow';
 
 interface Props {
@@ -35,7 +34,6 @@ export function LogViewer({ run, path, attempt, place, ended, children }: Props)
   const errors = url.log === 'errors' || undefined;
   const stream = keyIn({ stdout: 0, stderr: 0 }, url.stream);
   const source = { run, query: { path, attempt, stream, find, errors } };
-  useLineLink(source);
   // Scrolling up stops the updates, until the view changes.
   const view = JSON.stringify([source.query, url.at]);
   const [heldView, holdView] = useState('');

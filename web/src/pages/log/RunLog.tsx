@@ -1,15 +1,10 @@
-import { useEffect } from 'react';
 import { hasEnded } from '../../lib/status';
 import { setQuery, useUrlQuery } from '../../lib/url';
 import type { RunView } from '../run/resolve';
 import { LogViewer } from './LogViewer';
 
 export function RunLog({ place, run }: RunView) {
-  const { tab, log_step: path = '', log_find, q = log_find } = useUrlQuery();
-  // Links of earlier releases have other names for the tab and the search.
-  useEffect(() => {
-    if (!tab || log_find) setQuery({ tab: 'log', q, log_find: null }, { replace: true });
-  }, [tab, log_find, q]);
+  const { log_step: path = '' } = useUrlQuery();
   const started = run.steps.filter((step) => step.start_time).map((step) => step.step_id);
   return (
     <section className="panel run-log" aria-label="Run log">

@@ -59,7 +59,7 @@ export const logText = ({ query }: LogSource, lines: TreeLogLine[]) =>
     })
     .join('');
 
-export async function* readAllPages(source: LogSource, signal?: AbortSignal) {
+async function* readAllPages(source: LogSource, signal?: AbortSignal) {
   const first = 10_000;
   for (let after: string | undefined; ;) {
     const page = await readPage(source, { first, after }, signal);

@@ -19,7 +19,7 @@ const NEW_COLUMNS: [string, string][] = [
 ];
 
 const EVOLVE: [string, string][] = [
-  ['', 'Default: yes, in edition 2'],
+  ['', 'Default: yes'],
   ['true', 'Yes'],
   ['false', 'No'],
 ];

@@ -15,9 +15,6 @@ export function previewRequestOf(draft: WorkflowDraft, mayUseTarget: boolean) {
   const { columns, rename, column_names, add_columns, null_values, new_columns } = settings;
   const to = keysIn(settings.to);
   const hasTarget = to.path || (to.connection && (to.table || to.spreadsheet) && settings.mode);
-  // A preview has no edition.
-  const isTable = to.table || to.format === 'delta';
-  const evolve = settings.evolve ?? (isTable && Number(document.tutti) >= 2 ? true : undefined);
   const own =
     hasTarget && mayUseTarget
       ? settings
@@ -27,7 +24,7 @@ export function previewRequestOf(draft: WorkflowDraft, mayUseTarget: boolean) {
   const request: PreviewRequest = {
     from: keysIn(from ?? draft.job.inheritedSource),
     // A template may require its target. Otherwise, the target can still be incomplete.
-    copy: template ? settings : { ...own, evolve },
+    copy: template ? settings : own,
     template,
     bundle: textIn(job.bundle) || undefined,
     params: Object.fromEntries(longForms),

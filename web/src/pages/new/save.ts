@@ -1,4 +1,4 @@
-import { request, supportsPlans } from '../../api/client';
+import { request } from '../../api/client';
 import type { Finding, PushPlan } from '../../api/types';
 import { confirm } from '../../lib/feedback';
 import { nameOf } from '../../lib/users';
@@ -40,7 +40,6 @@ export async function create(id: string, text: string, bundle?: Bundle) {
 }
 
 async function planIdOf(text: string) {
-  if (!(await supportsPlans())) return undefined;
   const options = { query: { dry_run: true, if_changed: true }, body: text };
   return ((await request('POST', '/workflows/yaml', options)) as PushPlan).plan_id;
 }

@@ -84,7 +84,6 @@ function RedeployDialog({ number, from, onClose }: Props) {
         </>
       )}
       isEmpty={(plan) => !!plan.needs_allow_breaking && !allowsBreaking}
-      needsPlan
       onClose={onClose}
     >
       {(plan) => <DeploymentChanges objects={plan.changes} />}

@@ -6,7 +6,7 @@ import { sentence } from '../../lib/format';
 import { Dialog } from '../Dialog';
 import { ErrorNote } from '../states';
 import { Warnings } from '../Warnings';
-import { PlansUnavailable, usePlan } from './usePlan';
+import { usePlan } from './usePlan';
 
 interface Plan {
   plan_id: string;
@@ -28,8 +28,6 @@ interface Props<P> {
   isEmpty?: (plan: P) => boolean;
   /** The label of a button that applies the action to whatever has replaced an outdated plan. */
   regardless?: string;
-  /** The action is impossible in a cluster that cannot make plans yet. */
-  needsPlan?: boolean;
   onClose: () => void;
   children: (plan: P) => ReactNode;
 }
@@ -47,10 +45,7 @@ export function PlanDialog<P extends Plan>(props: Props<P>) {
   const error = (isCurrent && refusal?.requestId === requestId && refusal.error) || dryRun.error;
   const shown = input === null || dryRun.error || isOutdated(error) ? undefined : plan;
   const applicable = isCurrent && shown && !isEmpty?.(shown) ? shown : undefined;
-  const unplanned =
-    dryRun.error instanceof PlansUnavailable && !props.needsPlan
-      ? `${verb} without a plan`
-      : isOutdated(error) && regardless;
+  const unplanned = isOutdated(error) && regardless;
 
   const close = () => {
     isOpen.current = false;

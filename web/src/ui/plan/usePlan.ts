@@ -1,13 +1,7 @@
 import { useEffect, useEffectEvent, useState } from 'react';
-import { newRequestId, supportsPlans } from '../../api/client';
+import { newRequestId } from '../../api/client';
 
 const TYPING_PAUSE_MS = 250;
-
-export class PlansUnavailable extends Error {
-  constructor() {
-    super('The cluster is being upgraded. Until that is finished, it cannot show plans.');
-  }
-}
 
 interface Outcome<P> {
   key?: string;
@@ -28,7 +22,6 @@ export function usePlan<P>(input: string | undefined, load: (signal: AbortSignal
   const read = useEffectEvent(async (signal: AbortSignal) => {
     let next: Partial<Outcome<P>>;
     try {
-      if (!(await supportsPlans())) throw new PlansUnavailable();
       next = { plan: await load(signal) };
     } catch (error) {
       next = { plan: outcome.plan, error };
