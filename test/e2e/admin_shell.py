@@ -1,4 +1,4 @@
-"""`tutti shell` in a script and on a terminal."""
+"""`tutti admin shell` in a script and on a terminal."""
 
 import contextlib
 import json
@@ -11,7 +11,7 @@ from harness import BIN, PATIENCE
 
 
 def command_line(node, *words):
-    return [BIN / "tutti", "shell", "--data", node.data, *map(str, words)]
+    return [BIN / "tutti", "admin", "shell", "--data", node.data, *map(str, words)]
 
 
 def shell(node, *words, script="", code=0):

@@ -75,14 +75,14 @@ ENDINGS = {
         f"{ALLOCATE} | cat", "USER_FAILED", "killed for memory|OOMKilled", limit="memory"
     ),
     "lost_output": Ending(
-        f"{PRINT_OUTPUT}; seq 50000", "SUCCEEDED", keys={"rows": 0}, has_result=has_rows
+        f"{PRINT_OUTPUT}; seq 50000", "SUCCEEDED", keys={"params": {"rows": 0}}, has_result=has_rows
     ),
     "lost_file": Ending(
         f"head -c {FILE_BYTES} /dev/zero > model.bin",
-        "SUCCEEDED",
+        "FATALLY_FAILED",
+        r"Cannot store the output file \[model.bin\]",
         limit="store",
         keys={"output_files": ["model.bin"]},
-        has_result=warns_of_file,
     ),
     "missing_file": Ending(
         "true", "SUCCEEDED", keys={"output_files": ["*.png", "model.bin"]}, has_result=warns_of_file

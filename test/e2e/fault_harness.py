@@ -243,7 +243,9 @@ class Fault:
             scene = Scene(directory, stack)
             self.cause(scene)
             commands = {("why", "w", "1"): self.why, ("status",): self.status} | self.others
-            commands |= {("shell", "-e", line): words for line, words in self.shell.items()}
+            commands |= {
+                ("admin", "shell", "-e", line): words for line, words in self.shell.items()
+            }
             for command, words in commands.items():
                 output = expect_output(scene, command, words)
                 if command == ("status",):
@@ -330,7 +332,7 @@ FAULTS = {
         alerts=["TuttiExecutorLost"],
         others={
             ("executor", "list"): r"gpu-7 LOST .* 1 executor lost without a drain",
-            ("doctor",): r"executor \(gpu-7\): .* lost without a drain",
+            ("admin", "doctor"): r"executor \(gpu-7\): .* lost without a drain",
         },
     ),
     "full disk": Fault(

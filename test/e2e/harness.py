@@ -77,7 +77,6 @@ class Answer:
 
 
 class Node:
-    program = "tuttid"
     cluster = None
     was_frozen = False
 
@@ -90,7 +89,7 @@ class Node:
             self.process = subprocess.Popen(
                 [
                     *prefix,
-                    BIN / self.program,
+                    BIN / "tuttid",
                     "--data",
                     self.data,
                     "--http",
@@ -198,12 +197,6 @@ class Node:
     def run(self, yaml, *words, code=0):
         """Pushes, starts, and waits for the end."""
         return self.tutti("run", self.file(yaml), *words, code=code)
-
-
-class EarlierNode(Node):
-    """Uses the protocol of the previous release, as a member does during a rolling upgrade."""
-
-    program = "tuttid-earlier"
 
 
 def free_address(host="127.0.0.1"):

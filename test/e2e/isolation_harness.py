@@ -59,7 +59,7 @@ def job(script, name="a", **keys):
             "id": name,
             "type": "shell",
             "retry": {"errors": 0, "platform": 0},
-            "script": script.replace("$", "$$"),
+            "script": script,
         }
         | keys
     }

@@ -90,7 +90,7 @@ def test_packages_are_installed_used_upgraded_and_removed(machine, example_servi
         "tutti token create --data /var/lib/tutti --for ana --admin --purpose setup -o text >token"
     )
     ana = "env TUTTI_SERVER=http://127.0.0.1:8080 TUTTI_TOKEN=$(<token)"
-    assert "leader" in machine.run("tutti shell -e shards")
+    assert "leader" in machine.run("tutti admin shell -e shards")
     assert "tutti_ready 1" in machine.run(f"""
         {ana} tutti role grant view user:prometheus --on metrics
         scraper=$({ana} tutti token create --for prometheus --valid 365d --purpose scraping -o text)

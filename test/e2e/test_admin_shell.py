@@ -110,12 +110,12 @@ def test_executors_show_who_runs_and_who_waits(start_node):
             (1, 1)
         ]
     finally:
-        shell(node, "-e", "kill two 1", "-e", "kill one 1")
+        shell(node, "-e", "stop --kill two 1", "-e", "stop --kill one 1")
         eventually(lambda: not ask(node, "processes"))
 
 
 def test_a_worker_and_its_job_are_among_the_executors(node):
-    node.push(noop("enriched").replace("noop", "enrich"))
+    node.push(noop("enriched").replace("noop", "worker, sub_type: enrich"))
     start(node, "enriched")
     eventually(lambda: (None, "enrich", 0, 0, 1, 1, None) in rows(node, "executors"))
     node.ok("POST", "/workers/enrich/poll", {"worker": "w1", "capacity": 20, "wait_ms": 60000})
@@ -497,7 +497,7 @@ def test_ctrl_c_ends_a_command_or_a_verb_but_not_the_shell(node, open_terminal):
     for line, shown in (
         ("stat --every 100ms", "RSS_MB"),
         ("every 1h queues", "OLDEST_MS"),
-        ("watch nap", "RUNNING"),
+        ("run watch nap", "RUNNING"),
     ):
         terminal.type(line + "\n", until=shown)
         terminal.type("\x03")

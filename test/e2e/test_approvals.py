@@ -8,6 +8,7 @@ from harness import Node, eventually
 from login_harness import LoginNode
 from role_harness import MANUAL, User
 from secret_harness import serving
+from yaml_format import maestro_format, with_params
 
 INPUTS = {
     "percent": {"type": "integer", "default": 10},
@@ -32,7 +33,9 @@ def ship(job=None, **approval):
 
 def definition(name, *jobs, **keys):
     return "workflow: " + json.dumps(
-        {"id": name, "owner": "ana", "version": "v1", "dag": "sequential", "jobs": jobs} | keys
+        {"id": name, "owner": "ana", "dag": "sequential", "jobs": jobs}
+        | with_params({"version": "v1"})
+        | keys
     )
 
 
@@ -96,8 +99,7 @@ def test_inputs_are_checked_and_become_outputs(node):
             "job": {
                 "id": "use",
                 "type": "noop",
-                "!next<long>": "ship__percent + 1",
-                "by": "${ship__approver}",
+                "params": {"!next<long>": "ship__percent + 1", "by": "${ship__approver}"},
             }
         },
     )
@@ -109,7 +111,7 @@ def test_inputs_are_checked_and_become_outputs(node):
     ]
     assert (
         step_reason(node, "inputs").items()
-        >= {"reason": "approval", "command": "tutti approve inputs 1 ship"}.items()
+        >= {"reason": "approval", "command": "tutti step approve inputs 1 ship"}.items()
     )
     assert [item["kind"] for item in node.get("/attention?workflow=inputs")["elements"]] == [
         "approval"
@@ -278,7 +280,7 @@ def test_each_iteration_asks_and_notifies(node):
         ),
         ({"on_timeout": "approve"}, "approval.timeout"),
         ({"timeout": "soon"}, "approval.timeout"),
-        ({"approver": ["bo"]}, "approval.approver "),
+        ({"approver": ["bo"]}, "approval.approver:"),
         ({"approvers": []}, "approval.approvers"),
         ({"exclude_starter": "maybe"}, "approval.exclude_starter"),
     ],
@@ -303,6 +305,7 @@ def test_an_open_approval_survives_a_crash(start_node):
     assert result(node, "crash") == "SUCCEEDED"
 
 
+@maestro_format()
 def test_roles_decide_who_answers_and_the_audit_log_records_it(tmp_path):
     node = LoginNode(tmp_path, "--shards", 1)
     try:
@@ -356,8 +359,8 @@ def test_the_starter_is_excluded_and_an_answer_applies_to_the_request_that_was_s
         "job": {
             "id": "quote",
             "type": "shell",
-            "total": 0,
-            "script": "echo '{\"total\": 7}' > $$TUTTI_OUTPUT",
+            "params": {"total": 0},
+            "script": "echo '{\"total\": 7}' > $TUTTI_OUTPUT",
         }
     }
     start(
@@ -365,7 +368,7 @@ def test_the_starter_is_excluded_and_an_answer_applies_to_the_request_that_was_s
         "bound",
         quote,
         ship(exclude_starter=True),
-        {"job": {"id": "use", "type": "noop", "seen": "${version}"}},
+        {"job": {"id": "use", "type": "noop", "params": {"seen": "${version}"}}},
     )
     (first,) = waiting(node, "bound")
     assert (first["params"]["version"], first["excluded_users"], first["can_answer"]) == (

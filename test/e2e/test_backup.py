@@ -245,6 +245,7 @@ def test_a_node_warns_of_settings_that_endanger_backups(start_node, tmp_path, mo
         for name in ("BACKUPS_TO", "SERVICE_PORT", "ENV")
         if f"variable=TUTTI_{name} " in node.log.read_text()
     ] == ["BACKUPS_TO"]
+    monkeypatch.delenv("TUTTI_ENV")
     for name, warns in [("store-backups", False), ("store", True)]:
         back_up(node, tmp_path / name)
         assert ("backup-inside-blob-store" in node.log.read_text()) == warns

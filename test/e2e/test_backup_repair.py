@@ -1,4 +1,4 @@
-"""Continuous backup finds damage in its own files. The reference is what `tutti restore` can do."""
+"""Continuous backup finds damage in its own files. The reference is what `tutti admin restore` can do."""
 
 import time
 

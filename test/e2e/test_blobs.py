@@ -431,7 +431,7 @@ def test_a_store_that_cannot_work_stops_the_start(tmp_path, options, named):
 
 def test_the_example_of_the_manual_works_in_nested_loops(node):
     page = (ROOT / "docs/operate/blob-store.md").read_text()
-    script = re.search(r"```sh\n(echo.*?)```", page, re.DOTALL)[1].replace("$", "$$")
+    script = re.search(r"```sh\n(echo.*?)```", page, re.DOTALL)[1]
     job = {"job": {"id": "write", "type": "shell", "script": script, "retry": {"errors": 0}}}
     for name in ("inner", "outer"):
         job = {
@@ -447,4 +447,4 @@ def test_the_example_of_the_manual_works_in_nested_loops(node):
 
 def test_a_step_can_set_its_own_server(node):
     node.run("""workflow: {id: own, owner: ana, jobs: [job: {id: a, type: shell, retry: {errors: 0},
-        env: {TUTTI_SERVER: elsewhere}, script: 'test "$$TUTTI_SERVER $$TUTTI_BLOB_SCOPE" = "elsewhere own/1"'}]}""")
+        env: {TUTTI_SERVER: elsewhere}, script: 'test "$TUTTI_SERVER $TUTTI_BLOB_SCOPE" = "elsewhere own/1"'}]}""")

@@ -169,7 +169,7 @@ def test_commands_use_the_built_in_sdk_if_the_interpreter_has_none(node, project
     tutti(project, "validate", "flow.py", **bare)
     tutti(project, "push", "flow.py", **bare)
     assert "0.25" in tutti(project, "run", "flow.py:single", **bare).stdout
-    assert "0.25" in tutti(project, "debug", "single", 1, "invert", **bare).stdout
+    assert "0.25" in tutti(project, "debug", "single", "latest", "invert", **bare).stderr
     (project / "flow.py").write_text("import tutti\nraise ValueError('at import')\n")
     printed = tutti(project, "push", "flow.py", code=4, **bare).stderr
     assert "ValueError: at import" in printed and "not installed" not in printed

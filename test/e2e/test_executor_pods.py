@@ -8,6 +8,7 @@ from files_harness import Run, push
 from harness import BIN, PATIENCE, free_address
 from isolation_harness import job
 from pod_harness import pod_job
+from yaml_format import maestro_format
 
 LISTEN = free_address()
 
@@ -27,11 +28,12 @@ def test_a_step_with_an_image_never_runs_on_the_node(node, keys):
     assert "kubernetes-executor-image" in reason
 
 
+@maestro_format()
 def test_only_the_strict_format_requires_a_pod_for_a_shell_step(node):
     run = Run(
         node,
         job(
-            'echo "$kubernetes"',
+            'echo "$$kubernetes"',
             kubernetes={"image": "web:3", "app.kubernetes.io/name": "web", "args": "-v"},
             job_memory_mb=1,
         ),
@@ -52,7 +54,7 @@ def test_only_the_strict_format_requires_a_pod_for_a_shell_step(node):
     ("pod", "keys", "named"),
     [
         ({"command": ["work"]}, {}, "kubernetes.command does not apply"),
-        ({"env": {"KEY": {"a": "b"}}}, {}, "kubernetes.env.KEY must be a string"),
+        ({"env": {"KEY": {"a": "b"}}}, {}, "kubernetes.env.KEY.a: unknown key"),
         ({}, {"container": {"image": "other"}}, "container does not apply to a pod"),
         ({}, {"job_memory_mb": 100}, "job_memory_mb does not apply to a pod"),
         ({}, {"node_labels": ["gpu"]}, "node_labels does not apply to a pod"),
@@ -81,6 +83,7 @@ def test_a_push_rejects_what_a_pod_would_ignore(node, pod, keys, named):
         ),
     ],
 )
+@maestro_format()
 def test_a_push_warns(node, text, named):
     assert named in node.push(f"workflow: {{id: warned, owner: ana, {text}}}").stderr
 

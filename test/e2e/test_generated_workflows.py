@@ -8,6 +8,7 @@ import pytest
 from harness import eventually
 from role_harness import definition, texts
 from secret_harness import Run, push_job
+from yaml_format import maestro_format
 
 OWNER = {"owner": "ana"}
 
@@ -83,6 +84,7 @@ def test_hooks_and_the_steps_that_map_a_task_are_exempt_up_to_a_bound(start_node
         ("defaults: {reuse: true},", ""),
     ],
 )
+@maestro_format()
 def test_a_map_that_was_a_param_is_a_setting_only_in_the_strict_format(node, shared, own):
     for header in ("", "tutti: 1\n"):
         pushed = node.push(

@@ -67,7 +67,7 @@ def test_a_workflow_neither_retries_nor_catches_up(convert):
     )
     assert files[4].name == "cron-backup.yaml"
     text = files[4].read_text()
-    assert text.startswith("tutti: 1\n")
+    assert text.startswith("tutti: 2\n")
     for part in (
         "15 2 * * Sunday",
         "timezone: Asia/Tokyo",

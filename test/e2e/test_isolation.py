@@ -23,6 +23,7 @@ from isolation_harness import (
     processes_with,
 )
 from login_harness import LoginNode
+from yaml_format import maestro_format
 
 GREEDY = "dd if=/dev/zero of=/dev/null bs=200M count=1"
 
@@ -183,7 +184,7 @@ def test_params_outputs_and_ends_pass_through_the_sandbox(walled):
     step = Step(
         walled,
         """grep -q hello $TUTTI_PARAMS && echo '{"n": 7}' > $TUTTI_OUTPUT; sleep 600 &""",
-        word="hello",
+        params={"word": "hello"},
     )
     assert json.loads(step.end)["params"]["n"]["evaluated_result"] == 7
     assert "exit code 3: why" in Step(walled, "echo why >&2; exit 3").end
@@ -266,10 +267,11 @@ def test_a_sandbox_outlives_its_server_and_dies_with_its_supervisor(start_node):
     eventually(lambda: not (parent / f"tutti-{name}").exists())
 
 
+@maestro_format()
 def test_without_options_steps_run_as_before_and_the_new_names_stay_params(node):
     step = Step(
         node,
-        f"test -d {node.data} && echo $(id -u) $run_as $sandbox $container",
+        f"test -d {node.data} && echo $$(id -u) $$run_as $$sandbox $$container",
         run_as="etl",
         sandbox="dev",
         container={"name": "x"},
@@ -283,6 +285,7 @@ def test_an_ignored_account_fails_no_workflow_with_fail_on_warning(node):
     node.run(definition("careful", [job("true", run_as="etl")], fail_on_warning=True))
 
 
+@maestro_format()
 def test_a_push_tells_of_wishes_that_isolate_nothing(node):
     hints = node.push(
         definition("wishes", [job("true", sandbox=True)], container={"image": "a"})
@@ -362,6 +365,7 @@ def test_a_job_goes_to_the_node_that_can_isolate_it(start_cluster, tmp_path):
         ({"container": {"image": "a", "user": "b"}}, "; expected only image"),
     ],
 )
+@maestro_format()
 def test_a_push_refuses_what_cannot_be_obeyed(node, keys, words):
     pushed = node.call(
         "POST",

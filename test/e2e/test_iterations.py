@@ -32,12 +32,12 @@ workflow:
                 import os
                 def load(store, sku):
                     if store == 3:
-                        raise ValueError("series has ${{loop_index}} rows")
+                        raise ValueError(f"series has {{os.environ['loop_index']}} rows")
                     if (store, sku) == (1, "b"):
                         raise KeyError("price")
-                print("fitting ${{store}} ${{sku}}")
+                print("fitting", os.environ["store"], os.environ["sku"])
                 if not os.path.exists("{mended}"):
-                    load(${{store}}, "${{sku}}")
+                    load(int(os.environ["store"]), os.environ["sku"])
 """,
         code=1,
     )
@@ -204,7 +204,7 @@ workflow:
         loop_params: {{page: 1}}
         condition: page <= 2
         jobs:
-          - job: {{id: turn, type: noop, "!page<long>": page + 1}}
+          - job: {{id: turn, type: noop, params: {{"!page<long>": page + 1}}}}
           - foreach:
               id: fit
               loop_params: {{part: [a, b]}}

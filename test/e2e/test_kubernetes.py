@@ -9,6 +9,7 @@ from backup_harness import back_up, restore
 from harness import BIN, PATIENCE, eventually
 from kubernetes_harness import Namespace, running_kubernetes
 from secret_harness import set_secret
+from yaml_format import maestro_format
 
 OUTPUT = 'MAESTRO_OUTPUT_START_TOKEN{"rows": 5}MAESTRO_OUTPUT_END_TOKEN\n'
 RESTRICTED = {"pod-security.kubernetes.io/enforce": "restricted"}
@@ -309,6 +310,7 @@ def test_bad_pod_options_stop_the_server(tmp_path):
         assert message in done.stderr
 
 
+@maestro_format()
 def test_an_unknown_entry_is_reported_at_the_push(node):
     done = node.push(definition("node_selector: {disk: ssd}"))
     assert "unknown entry of kubernetes" in done.stdout + done.stderr

@@ -35,13 +35,13 @@ def export(outputs=FOLDER, **keys):
             "id": "export",
             "type": "shell",
             "secrets": USER,
-            "script": f"echo '{outputs}' > $$TUTTI_OUTPUT",
+            "script": f"echo '{outputs}' > $TUTTI_OUTPUT",
         }
         | keys
     }
 
 
-def use(script="echo ${folder@export}", **keys):
+def use(script="echo $export__folder", **keys):
     return {"job": {"id": "use", "type": "shell", "script": script} | keys}
 
 
@@ -60,7 +60,7 @@ def loop(*jobs):
     return {"foreach": {"id": "each", "loop_params": {"i": [1]}, "jobs": jobs}}
 
 
-PRINTED = f"echo $$MAESTRO_OUTPUT_START '{FOLDER}' $$MAESTRO_OUTPUT_END"
+PRINTED = f"echo $MAESTRO_OUTPUT_START '{FOLDER}' $MAESTRO_OUTPUT_END"
 NOTEBOOK = {
     "job": {
         "id": "export",
@@ -76,23 +76,27 @@ USES = {
     "nested": (export('{"folder": {"a": ["x", "analytics"]}}'), use()),
     "encoded": (export('{"folder": "YW5hbHl0aWNz"}'), use()),
     "notebook": (NOTEBOOK, use()),
-    "function": (export(), use("echo $x", **{"!x": "params.getFromStep('export', 'folder')"})),
+    "function": (export(), use("echo $x", params={"!x": "params.getFromStep('export', 'folder')"})),
     "in-loop": (export(), loop(use())),
     "from-loop": (
         loop(export()),
         use(
-            "echo $x", **{"!x<array<string>>": "params.getFromForeach('each', 'export', 'folder')"}
+            "echo $x",
+            params={"!x<array<string>>": "params.getFromForeach('each', 'export', 'folder')"},
         ),
     ),
-    "condition": (export(folder="", transition=["IF folder != 'x' THEN use"]), use("echo")),
-    "signal": (export(folder="", announce={"exported": {"to": "$folder"}}),),
+    "condition": (
+        export(params={"folder": ""}, transition=["IF folder != 'x' THEN use"]),
+        use("echo"),
+    ),
+    "signal": (export(params={"folder": ""}, announce={"exported": {"to": "$folder"}}),),
     "while": (
         {
             "while": {
                 "id": "w",
                 "loop_params": {"folder": "start"},
                 "condition": "folder == 'start'",
-                "jobs": [export(folder="")],
+                "jobs": [export(params={"folder": ""})],
             }
         },
     ),
@@ -117,12 +121,12 @@ def test_a_parent_cannot_use_a_masked_output_of_its_subworkflow(node):
     node.push(workflow("child", export()))
     read = {"!x": "params.getFromSubworkflow('child', 'export', 'folder')"}
     assert NAMED in failure(
-        node, "parent", {"subworkflow": {"id": "child"}}, use("echo $x", **read)
+        node, "parent", {"subworkflow": {"id": "child"}}, use("echo $x", params=read)
     )
 
 
 def test_other_outputs_stay_usable_and_the_masked_one_is_marked(node):
-    node.run(workflow("others", export(), use("echo '${rate@export} ${plain@export}'")))
+    node.run(workflow("others", export(), use('echo "$export__rate $export__plain"')))
     assert node.tutti("logs", "others", 1, "use").stdout == "0.1 a***b\n"
     attempt = node.get("/workflows/others/instances/1/runs/1/steps/export/attempts/1")
     assert (
@@ -151,7 +155,7 @@ def test_a_keyword_in_a_secret_file_does_not_spoil_the_outputs(node):
         workflow(
             "keyword",
             export('{"ok": true, "all": [true]}', secrets={"U": {"secret": "settings"}}),
-            use("echo ${ok@export}"),
+            use("echo $export__ok"),
         )
     )
     assert node.tutti("logs", "keyword", 1, "use").stdout == "true\n"
@@ -166,7 +170,7 @@ def test_a_masked_response_fails_only_where_it_is_used(node):
             "http": {"url": url, "method": "GET"},
         }
         node.run(workflow("unused", {"job": call}))
-        assert NAMED in failure(node, "body", {"job": call}, use("echo '${response_body@export}'"))
+        assert NAMED in failure(node, "body", {"job": call}, use("echo $export__response_body"))
         rule = {"state_expr": "response_body.contains('lytic') ? 'FATAL_ERROR' : 'DONE'"}
         assert NAMED in failure(node, "rule", {"job": call | rule})
 
@@ -179,7 +183,8 @@ def test_masked_reports_of_a_worker_are_not_used(node):
                 {
                     "job": {
                         "id": "export",
-                        "type": name,
+                        "type": "worker",
+                        "sub_type": name,
                         "secrets": USER,
                         "retry": {"errors": 1, "backoff": 1},
                     }
@@ -229,7 +234,11 @@ def test_a_secret_is_masked_as_shells_and_curl_print_it(node, seed):
     set_secret(node, "generated", value)
     with serving(lambda *_: (200, "")) as url:
         push_job(
-            node, "printing", secrets={"PW": {"secret": "generated"}}, script=PRINTERS, url=url
+            node,
+            "printing",
+            secrets={"PW": {"secret": "generated"}},
+            script=PRINTERS,
+            params={"url": url},
         )
         lines = Run(node, "printing").log().splitlines()
     assert len(lines) == 16

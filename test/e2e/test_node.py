@@ -22,7 +22,7 @@ def heavy():
     - foreach:
         id: loop
         ranges: {{i: {{from: 0, to: 100}}}}
-        jobs: [{{job: {{id: a, type: noop, noise: "x{secrets.token_urlsafe(30_000)}${{i}}"}}}}]
+        jobs: [{{job: {{id: a, type: noop, params: {{noise: "x{secrets.token_urlsafe(30_000)}${{i}}"}}}}}}]
 """
 
 
@@ -54,7 +54,7 @@ def test_a_folder_of_the_first_release_is_marked_as_newer(start_node, tmp_path):
     (tmp_path / "data/format").write_text("version 1\nshards 4\nnode 3\n")
     assert (
         start_node(folder=tmp_path).data / "format"
-    ).read_text() == "version 6\nshards 4\nnode 3\n"
+    ).read_text() == "version 7\nshards 4\nnode 3\n"
 
 
 def test_a_full_node_starts_names_the_largest_workflow_and_gives_its_space_back(start_node):
@@ -87,7 +87,9 @@ def test_loops_and_logs_of_workers_count_for_the_workflow_that_keeps_them(start_
     node = start_node("--shards", 4)
     node.push(heavy())
     node.run("workflow: {id: parent, owner: ana, jobs: [subworkflow: {id: heavy}]}")
-    node.push("workflow: {id: chatty, owner: ana, jobs: [job: {id: a, type: talk}]}")
+    node.push(
+        "workflow: {id: chatty, owner: ana, jobs: [job: {id: a, type: worker, sub_type: talk}]}"
+    )
     node.ok(
         "POST", "/workflows/chatty/versions/latest/actions/start", {"initiator": {"type": "manual"}}
     )

@@ -136,8 +136,8 @@ def test_a_filter_that_is_not_understood_is_refused_by_name(node, path, named):
 
 
 @pytest.mark.parametrize("path", ["/workflows", "/instances", "/workflows/any/instances"])
-def test_the_older_lists_ignore_names_that_are_no_filters(node, path):
-    assert node.call("GET", f"{path}?first=5&limit=5&t=123").status == 200
+def test_the_lists_reject_names_that_are_no_filters(node, path):
+    assert node.call("GET", f"{path}?first=5&t=123").status == 400
 
 
 def test_pages_of_runs_hold_each_run_once_and_stop_ends_them_all(node):
@@ -205,12 +205,12 @@ def test_the_action_of_each_reason_lifts_its_wait(node):
 
 def test_suggested_commands_work_for_names_that_look_like_options(node):
     push(node, "dashes", {"type": "noop", "wait_for": {"--list it": {"day": -1}}, "tags": ["-h"]})
-    node.tutti("limit", "list", "--", "-h", 0)
+    node.tutti("limit", "set", "--", "-h", 0)
     start(node, "dashes")
     for waits_for in ("signal", "permit"):
         node.tutti(*shlex.split(reason(node, "dashes", 1, waits_for)["command"])[1:])
     settle(node, "dashes")
-    advice = node.tutti("signal", "-n", 0, "--list", "--", "--list it", code=None).stderr.partition(
+    advice = node.tutti("signal", "events", "-n", 0, "--", "--list it", code=None).stderr.partition(
         "Next: tutti"
     )[2]
     assert "day=-1" in node.tutti("-o", "text", *shlex.split(advice)).stdout

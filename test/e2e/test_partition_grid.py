@@ -84,7 +84,7 @@ def test_exactly_the_selected_cells_that_need_a_run_get_one(node, seed):
             node,
             name,
             {"wait_for": {f"{name}/in": params}, "announce": {name: params}, **job},
-            region="eu",
+            params={"region": "eu"},
             time_triggers=triggers,
         )
 
@@ -126,7 +126,10 @@ def test_exactly_the_selected_cells_that_need_a_run_get_one(node, seed):
     ("name", "job"),
     [
         ("before", {"announce": {"before": {"day": "$TARGET_RUN_DATE_MINUS_1"}}}),
-        ("shadowed", {"day": "$TARGET_RUN_DATE_MINUS_1", "announce": {"shadowed": DAY}}),
+        (
+            "shadowed",
+            {"params": {"day": "$TARGET_RUN_DATE_MINUS_1"}, "announce": {"shadowed": DAY}},
+        ),
     ],
 )
 def test_a_cell_runs_the_time_that_writes_it(node, name, job):
@@ -137,10 +140,10 @@ def test_a_cell_runs_the_time_that_writes_it(node, name, job):
         name,
         job | {"type": "shell", "script": "exit 1", "retry": {"errors": 0}},
         schedule="0 6 * * *",
-        day="$RUN_DATE",
+        params={"day": "$RUN_DATE"},
     )
     rerun(node, body)
-    push(node, name, job, schedule="0 6 * * *", day="$RUN_DATE")
+    push(node, name, job, schedule="0 6 * * *", params={"day": "$RUN_DATE"})
     assert [
         key["date"]
         for key in plan(node, request(name, cell_range("2025-03-11")))["items"][0]["keys"]
@@ -166,7 +169,9 @@ def test_only_the_stale_inputs_of_the_cells_run_first_also_after_a_crash(start_n
     for day in days:
         send(node, "raw", day=day)
     for source, name in (("raw", "clean"), ("clean", "mart")):
-        push(node, name, {"wait_for": {source: DAY}, "announce": {name: DAY}}, day="none")
+        push(
+            node, name, {"wait_for": {source: DAY}, "announce": {name: DAY}}, params={"day": "none"}
+        )
         for day in days:
             start(node, name, day=day)
         wait_for_runs(node, name, 3)
@@ -188,7 +193,12 @@ def test_only_the_stale_inputs_of_the_cells_run_first_also_after_a_crash(start_n
 )
 def test_a_cell_is_selected_without_the_others_of_its_hour(node, name, form):
     slots, params = [form.format(minute) for minute in (15, 30, 45)], {"slot": "$slot"}
-    push(node, name, {"wait_for": {f"{name}/in": params}, "announce": {name: params}}, slot="none")
+    push(
+        node,
+        name,
+        {"wait_for": {f"{name}/in": params}, "announce": {name: params}},
+        params={"slot": "none"},
+    )
     for slot in slots:
         send(node, f"{name}/in", slot=slot)
         wait_for_runs(node, name, start(node, name, slot=slot)["workflow_instance_id"])
@@ -205,7 +215,7 @@ def test_a_stale_cell_runs_the_key_that_writes_it_now(node, name):
             workflow,
             {"wait_for": {f"{name}/in": DAY}, "announce": {name: DAY}},
             schedule="0 6 * * *",
-            day=day,
+            params={"day": day},
         )
 
     declare(node, name, day="daily")
@@ -232,11 +242,11 @@ def test_a_stale_cell_runs_the_key_that_writes_it_now(node, name):
 
 def test_the_params_of_a_loop_hide_those_of_the_workflow(node):
     declare(node, "looped", day="daily", region=["eu", "us"])
-    definition = """workflow: {id: looped, owner: ana, schedule: 0 6 * * *, region: eu, day: $RUN_DATE, jobs: [foreach: {id: each, %s
+    definition = """workflow: {id: looped, owner: ana, schedule: 0 6 * * *, params: {region: eu, day: $RUN_DATE}, jobs: [foreach: {id: each, %s
         loop_params: {region: [eu, us]}, jobs: [job: {id: a, type: noop, announce: {looped: {day: $day, region: $region}}}]}]}"""
     node.push(definition % "")
     assert rerun(node, request("looped", cell_range("20250310", region="us"))) == {"looped": 1}
-    node.push(definition % "day: $TARGET_RUN_DATE_MINUS_1,")
+    node.push(definition % "params: {day: $TARGET_RUN_DATE_MINUS_1},")
     assert plan(node, request("looped", cell_range("20250320")))["key_count"] == 0
 
 
@@ -284,7 +294,7 @@ def test_the_cli_fails_if_a_run_does_not_announce_the_selected_partition(node, c
         {"announce": {name: {"day": "$RUN_DATE"}}},
         schedule="0 6 * * *",
     )
-    command = ("partitions", name, "--run", "all", "--select", "2025-03-01", "-o", "text")
+    command = ("signal", "partitions", name, "--run", "all", "--select", "2025-03-01", "-o", "text")
     result = node.tutti(*command, "--plan", node.tutti(*command).stdout.split()[-1], code=code)
     assert ("no run has announced 1 selected partition" in result.stderr) == bool(code)
 

@@ -57,7 +57,7 @@ def test_a_key_that_the_input_of_a_producer_has_is_missing(node):
         "sharder",
         {"announce": {"shards": {"shard": "$shard"}}},
         start_on={"raw-shards": {"shard": "$shard"}},
-        shard=0,
+        params={"shard": 0},
     )
     send(node, "raw-shards", shard=9)
     wait_for_runs(node, "sharder", 1)
@@ -93,17 +93,17 @@ def test_a_bad_query_says_what_is_wrong(node, path, status, message):
 
 def test_exactly_the_stale_runs_are_rerun_in_order_on_three_nodes(cluster):
     node = cluster[0]
-    push(node, "extract", {"announce": {"raw": DAY}}, day="0")
+    push(node, "extract", {"announce": {"raw": DAY}}, params={"day": "0"})
     push(
         node,
         "clean",
         {"wait_for": {"raw": DAY}},
         {"announce": {"clean": DAY}},
-        day="0",
+        params={"day": "0"},
         dag="sequential",
     )
-    push(node, "mart", {"announce": {"mart": DAY}}, start_on={"clean": DAY}, day="0")
-    push(node, "report", {"wait_for": {"mart": DAY, "raw": DAY}}, day="0")
+    push(node, "mart", {"announce": {"mart": DAY}}, start_on={"clean": DAY}, params={"day": "0"})
+    push(node, "report", {"wait_for": {"mart": DAY, "raw": DAY}}, params={"day": "0"})
     for name in ("extract", "clean", "report"):
         run_days(node, name)
     wait_for_runs(node, "mart", 3)
@@ -150,8 +150,13 @@ def test_exactly_the_stale_runs_are_rerun_in_order_on_three_nodes(cluster):
 
 def test_a_failed_rerun_leaves_its_consumers_alone(node, tmp_path):
     check = {"type": "shell", "script": f"test ! -e {tmp_path}/broken", "retry": {"errors": 0}}
-    push(node, "fragile", check | {"wait_for": {"f/in": DAY}, "announce": {"f/out": DAY}}, day="0")
-    push(node, "after", {"wait_for": {"f/out": DAY}}, day="0")
+    push(
+        node,
+        "fragile",
+        check | {"wait_for": {"f/in": DAY}, "announce": {"f/out": DAY}},
+        params={"day": "0"},
+    )
+    push(node, "after", {"wait_for": {"f/out": DAY}}, params={"day": "0"})
     send(node, "f/in", day=DAYS[0])
     for name in ("fragile", "after"):
         run_days(node, name, DAYS[:1])
@@ -168,23 +173,29 @@ def test_a_failed_rerun_leaves_its_consumers_alone(node, tmp_path):
 
 
 def test_a_rerun_follows_a_signal_that_a_subworkflow_announces(node):
-    push(node, "publish", {"announce": {"s/out": DAY}}, day="0")
+    push(node, "publish", {"announce": {"s/out": DAY}}, params={"day": "0"})
     call = {
         "subworkflow": {
             "id": "call",
-            "subworkflow_id": "publish",
-            "subworkflow_version": "default",
-            "day": "$day",
+            "workflow_id": "publish",
+            "version": "default",
+            "params": {"day": "$day"},
         }
     }
     jobs = [{"job": {"id": "read", "type": "noop", "wait_for": {"s/in": DAY}}}, call]
     node.push(
         "workflow: "
         + json.dumps(
-            {"id": "caller", "owner": "ana", "day": "0", "dag": "sequential", "jobs": jobs}
+            {
+                "id": "caller",
+                "owner": "ana",
+                "params": {"day": "0"},
+                "dag": "sequential",
+                "jobs": jobs,
+            }
         )
     )
-    push(node, "reader", {"wait_for": {"s/out": DAY}}, day="0")
+    push(node, "reader", {"wait_for": {"s/out": DAY}}, params={"day": "0"})
     send(node, "s/in", day=DAYS[0])
     for name in ("caller", "reader"):
         run_days(node, name, DAYS[:1])
@@ -232,7 +243,7 @@ def test_hours_roll_up_to_days_and_a_week_with_the_right_total(node, tmp_path):
     def add_up(files, total):
         return {
             "type": "shell",
-            "script": f"cd {tmp_path}; cat {files} | awk '{{n += $$1}} END {{print n}}' > {total}",
+            "script": f"cd {tmp_path}; cat {files} | awk '{{n += $1}} END {{print n}}' > {total}",
         }
 
     declaration = node.file(
@@ -345,7 +356,7 @@ def test_a_rerun_starts_only_the_day_that_an_inactive_workflow_has_missed(node):
 
 
 def test_restarts_continue_with_the_dates_that_depend_on_a_repaired_one(node, tmp_path):
-    script = f"cd {tmp_path}; expr $$(cat total$RUN_DATE_MINUS_1 || echo 0) + $$(cat $RUN_DATE) > total$RUN_DATE"
+    script = f"cd {tmp_path}; expr $(cat total$RUN_DATE_MINUS_1 || echo 0) + $(cat $RUN_DATE) > total$RUN_DATE"
     date = {"day": "$RUN_DATE"}
     push(
         node,
@@ -400,7 +411,7 @@ def test_a_run_refreshes_only_the_undeclared_parts_that_it_announces(node, name,
             node,
             name,
             *({"wait_for": {f"{name}/in": DAY}, "announce": {name: params}} for params in outputs),
-            day="0",
+            params={"day": "0"},
         )
 
     for number, parts in enumerate(runs, 1):
@@ -408,7 +419,12 @@ def test_a_run_refreshes_only_the_undeclared_parts_that_it_announces(node, name,
         send(node, f"{name}/in", str(number), day=DAYS[0])
         start(node, name, day=DAYS[0])
         wait_for_runs(node, name, number)
-    push(node, f"{name}-sum", {"wait_for": {name: DAY}, "announce": {f"{name}/sum": DAY}}, day="0")
+    push(
+        node,
+        f"{name}-sum",
+        {"wait_for": {name: DAY}, "announce": {f"{name}/sum": DAY}},
+        params={"day": "0"},
+    )
     run_days(node, f"{name}-sum", DAYS[:1])
     assert states(node, name) == states(node, f"{name}/sum") == {DAYS[0]: state}
     node.tutti("signal", "partitions", name, "--rerun", "--yes", code=int(state == "stale"))
@@ -426,7 +442,7 @@ def test_a_kept_iteration_keeps_its_input(node, tmp_path, failing, state):
     job = {
         "id": "read",
         "type": "shell",
-        "script": f"! grep ${{n}} {tmp_path}/failing",
+        "script": f"! grep $n {tmp_path}/failing",
         "retry": {"errors": 0},
         "wait_for": {f"{name}/in": DAY},
     }
@@ -436,7 +452,9 @@ def test_a_kept_iteration_keeps_its_input(node, tmp_path, failing, state):
     ]
     node.push(
         "workflow: "
-        + json.dumps({"id": name, "owner": "ana", "day": "0", "dag": "sequential", "jobs": jobs})
+        + json.dumps(
+            {"id": name, "owner": "ana", "params": {"day": "0"}, "dag": "sequential", "jobs": jobs}
+        )
     )
     (tmp_path / "failing").write_text(failing)
     send(node, f"{name}/in", day=DAYS[0])
@@ -463,7 +481,7 @@ def test_users_see_only_the_runs_and_datasets_that_they_may_view(tmp_path):
         )
         job = {
             "type": "shell",
-            "script": f"echo '{report}' > $$TUTTI_OUTPUT",
+            "script": f"echo '{report}' > $TUTTI_OUTPUT",
             "wait_for": {"in": DAY},
             "announce": {"out": DAY},
         }
@@ -471,7 +489,9 @@ def test_users_see_only_the_runs_and_datasets_that_they_may_view(tmp_path):
         for name in ("shown", "hidden"):
             node.push(
                 "workflow: "
-                + json.dumps({"id": name, "day": "0", "jobs": [{"job": {"id": "a", **job}}]})
+                + json.dumps(
+                    {"id": name, "params": {"day": "0"}, "jobs": [{"job": {"id": "a", **job}}]}
+                )
             )
             run_days(node, name, DAYS[:1])
         send(node, "in", "again", day=DAYS[0])

@@ -6,6 +6,7 @@ import zoneinfo
 
 import pytest
 from harness import ROOT, eventually
+from yaml_format import maestro_format
 
 EXAMPLES = ROOT / "examples/pipelines"
 
@@ -197,7 +198,8 @@ def test_defaults_in_json(node):
         ("", ", depends_on_past: true, x: $depends_on_past", "depends_on_past"),
     ],
 )
-def test_a_new_key_stays_a_param_in_older_files(node, workflow_keys, job_keys, name):
+@maestro_format()
+def test_a_new_key_stays_a_param_in_maestros_format(node, workflow_keys, job_keys, name):
     definition = stored(
         node, workflow("older", f"jobs: [job: {{id: a, type: noop{job_keys}}}]\n{workflow_keys}")
     )
@@ -220,12 +222,14 @@ def test_a_new_key_stays_a_param_in_older_files(node, workflow_keys, job_keys, n
         ),
     ],
 )
+@maestro_format()
 def test_defaults_that_only_hold_an_anchor_reach_no_other_job(node, keys, timeouts):
     assert [
         "timeout" in job["step"] for job in stored(node, workflow("anchored", keys))["steps"]
     ] == timeouts
 
 
+@maestro_format()
 def test_a_single_name_is_a_condition_only_if_it_is_a_param(node):
     conditions = ["enabled", "computed", '"${given}"', "eth0"]
     jobs = ", ".join(
@@ -243,7 +247,7 @@ def test_a_single_name_is_a_condition_only_if_it_is_a_param(node):
 
 
 def test_a_condition_orders_a_job_that_also_waits_for_a_signal(node):
-    jobs = "jobs: [job: {id: a, type: noop, rows: 1}, job: {id: b, type: noop, if: a__rows > 0, wait_for: {ready: {}}}]"
+    jobs = "jobs: [job: {id: a, type: noop, params: {rows: 1}}, job: {id: b, type: noop, if: a__rows > 0, wait_for: {ready: {}}}]"
     assert (
         "b"
         in stored(node, workflow("ordered", jobs))["steps"][0]["step"]["transition"]["successors"]
@@ -257,6 +261,7 @@ def test_a_condition_orders_a_job_that_also_waits_for_a_signal(node):
         "subworkflow: {id: a, subworkflow_id: deploy, GATE}",
     ],
 )
+@maestro_format()
 def test_an_approval_on_another_kind_of_job_gets_a_warning(node, job):
     assert "NOBODY is asked" in warnings(
         node, workflow("ungated", f"jobs: [{job.replace('GATE', 'approval: {prompt: Deploy}')}]")
@@ -271,6 +276,7 @@ def test_an_approval_on_another_kind_of_job_gets_a_warning(node, job):
         ('schedule: "@daily"\ncatchup: false', "takes catchup: latest"),
     ],
 )
+@maestro_format()
 def test_a_setting_without_effect_gets_a_warning(node, keys, message):
     assert message in warnings(
         node, workflow("warned", f"{keys}\njobs: [job: {{id: a, type: noop}}]")
@@ -287,10 +293,10 @@ def test_a_setting_without_effect_gets_a_warning(node, keys, message):
         ),
         (
             'schedule: {cron: "@daily", catchup: 3}\njobs: [job: {id: a, type: noop}]',
-            "a duration such as 6h",
+            "a duration with a unit",
         ),
         (
-            'n: 1\nschedule: {cron: "@daily", params: {n: many}}\njobs: [job: {id: a, type: noop}]',
+            'params: {n: 1}\nschedule: {cron: "@daily", params: {n: many}}\njobs: [job: {id: a, type: noop}]',
             "time trigger 1",
         ),
         (
@@ -322,12 +328,12 @@ jobs:
       type: shell
       failure_mode: IGNORE_FAILURE
       script: |
-        echo '{"bad_rows": 7}' > "$$TUTTI_OUTPUT"
+        echo '{"bad_rows": 7}' > "$TUTTI_OUTPUT"
         exit 4
-  - job: {id: repair, if: "${exit_code@probe} == 4", type: shell, script: "echo ${bad_rows@probe}"}
+  - job: {id: repair, if: "${exit_code@probe} == 4", type: shell, script: "echo $probe__bad_rows"}
   - job: {id: never, if: probe__bad_rows == 0, type: noop, wait_for: {never/sent: {}}}
   - job: {id: fine, type: shell, failure_mode: IGNORE_FAILURE, script: "true"}
-  - job: {id: after, type: shell, script: "echo ${exit_code@fine}"}
+  - job: {id: after, type: shell, script: "echo $fine__exit_code"}
 dag: {probe: [repair, never], never: [after], fine: [after]}
 """,
         )
@@ -401,7 +407,6 @@ def test_cron_forms(node, written, trigger):
             "2026-03-02T00:00:00+00:00",
             "2026-03-02T06:00:00+00:00",
         ),
-        ("nightly", "2026-03-02T07:00", "2026-03-01T00:00:00+00:00", "2026-03-02T00:00:00+00:00"),
     ],
 )
 def test_the_data_interval_lies_between_two_scheduled_times(node, schedule, time, start, end):
@@ -412,7 +417,7 @@ def test_the_data_interval_lies_between_two_scheduled_times(node, schedule, time
 schedule: {schedule}
 timezone: Europe/Berlin
 time_trigger_disabled: true
-period: $DATA_INTERVAL_START $DATA_INTERVAL_END
+params: {{period: $DATA_INTERVAL_START $DATA_INTERVAL_END}}
 jobs: [job: {{id: a, type: noop}}]
 """,
         ),
@@ -423,6 +428,13 @@ jobs: [job: {{id: a, type: noop}}]
         f"/workflows/interval/instances/{json.loads(done.stdout)['workflow_instance_id']}"
     )
     assert instance["params"]["period"]["evaluated_result"] == f"{start} {end}"
+
+
+def test_without_a_schedule_the_data_interval_is_the_previous_day(node):
+    keys = "params: {period: $DATA_INTERVAL_START $DATA_INTERVAL_END}\njobs: [job: {id: a, type: noop}]"
+    node.run(workflow("unscheduled", keys), "-p", run_ts("2026-03-02T07:00"))
+    period = node.get("/workflows/unscheduled/instances/1")["params"]["period"]
+    assert period["evaluated_result"] == "2026-03-01T00:00:00+00:00 2026-03-02T00:00:00+00:00"
 
 
 def test_loops_and_subworkflows_have_the_interval_of_the_trigger_that_fired(node):
@@ -460,7 +472,7 @@ def test_a_wait_for_a_signal_fails_at_its_limit(node):
         workflow(
             "limited",
             """
-limit: 1h
+params: {limit: 1h}
 jobs:
   - job: {id: wait, type: noop, wait_for: {late/data: {run: $workflow_instance_id}}, wait_timeout: $limit}
 """,
@@ -478,11 +490,10 @@ jobs:
 
 PAST = """
 run_strategy: PARALLEL
-ok: true
+params: {ok: true, go: now}
 jobs:
   - job: {id: gate, type: noop, wait_for: {$workflow_id: {go: $go}}, transition: [totals]}
   - job: {id: totals, type: shell, retry: {errors: 0}, depends_on_past: true, script: $ok}
-go: now
 """
 
 
@@ -506,20 +517,16 @@ def test_a_step_waits_for_its_previous_run(node):
     assert first["end_time"] <= second["start_time"]
 
 
-def test_a_step_fails_until_its_previous_run_is_repaired(node):
+def test_a_step_waits_until_its_previous_run_is_repaired(node):
     node.push(workflow("past-fails", PAST))
     node.tutti("signal", "send", "past-fails", "-p", "go=now")
     node.tutti("run", "past-fails", "-p", "ok=false", code=1)
-    node.tutti("run", "past-fails", code=1)
-    assert (
-        eventually(lambda: reason(node, "past-fails", 2, "totals"))["reason"]
-        == "previous_run_failed"
-    )
+    node.tutti("run", "past-fails", "--detach")
+    await_step(node, "past-fails", 2, "totals", "WAITING_FOR_SIGNALS")
     # Runs with a date do not depend on those without one.
     node.tutti("backfill", "past-fails", "--from", "2026-01-01", "--to", "2026-01-02", "--wait")
     node.tutti("step", "skip", "past-fails", "1", "totals")
     await_run(node, "past-fails", 1, "SUCCEEDED")
-    node.tutti("restart", "past-fails", "2")
     await_run(node, "past-fails", 2, "SUCCEEDED")
 
 
@@ -540,23 +547,21 @@ def test_a_previous_run_that_succeeds_by_its_leaves_does_not_complete_a_step(
 ):
     name, repaired = f"past-hidden-{failing}", tmp_path / "repaired"
     node.push(
-        "tutti: 1\n"
-        + workflow(name, HIDDEN_PAST.replace(failing, f"test -e {repaired}").replace(other, "true"))
+        workflow(name, HIDDEN_PAST.replace(failing, f"test -e {repaired}").replace(other, "true"))
     )
-    for day in ("2026-01-01", "2026-01-02"):
-        node.tutti("run", name, *(["-p", run_ts(day)] if is_dated else []))
+    for day, options in (("2026-01-01", []), ("2026-01-02", ["--detach"])):
+        node.tutti("run", name, *options, *(["-p", run_ts(day)] if is_dated else []))
         repaired.touch()
-    assert step(node, name, 2, "totals")["runtime_state"]["status"] == "FATALLY_FAILED"
+    await_step(node, name, 2, "totals", "WAITING_FOR_SIGNALS")
+    node.tutti("restart", name, 1)
     for instance in (1, 2):
-        node.tutti("restart", name, instance)
         await_step(node, name, instance, "totals", "SUCCEEDED")
         await_run(node, name, instance, "SUCCEEDED")
 
 
 def test_a_restart_with_rules_does_not_warn_that_a_loop_keeps_its_results(node):
     node.run(
-        "tutti: 1\n"
-        + workflow(
+        workflow(
             "rules-rerun-loop",
             """
 jobs:
@@ -570,8 +575,7 @@ jobs:
 
 
 QUEUED_PAST = """
-go: now
-ok: true
+params: {go: now, ok: true}
 jobs:
   - job: {id: gate, type: noop, wait_for: {$workflow_id: {go: $go}}, transition: [totals]}
   - job: {id: totals, type: noop, depends_on_past: true, transition: [publish]}
@@ -648,7 +652,7 @@ jobs:
       failure_mode: IGNORE_FAILURE
       retry: {errors: 0}
       secrets: {PASSWORD: {secret: pipelines/password}}
-      script: echo "login $$PASSWORD" >&2; echo 'disk "full"' >&2; exit 1
+      script: echo "login $PASSWORD" >&2; echo 'disk "full"' >&2; exit 1
       on_failure: [job: {type: shell, script: 'echo "$failed_step: $failure_log"'}, job: {type: shell, script: exit 1}]
       on_success: {job: {type: shell, script: echo success}}
 """,

@@ -1,4 +1,4 @@
-"""The five steps of docs/operate/production.md, and `tutti doctor`."""
+"""The five steps of docs/operate/production.md, and `tutti admin doctor`."""
 
 import contextlib
 import json
@@ -104,19 +104,19 @@ def test_the_five_steps_give_a_clean_cluster_until_a_certificate_expires(tmp_pat
             shutil.copy(first.etc / "join.token", machine.etc)
             machine.follow(join)
         first.follow(check)
-        assert first.shell("tutti doctor -o text").stdout == (
+        assert first.shell("tutti admin doctor -o text").stdout == (
             "The cluster can tolerate the failure of any one node.\nNo problems found.\n"
         )
 
         Certificate(others[0].etc / "api", "CN=api", authority, days=-1)
         (finding,) = eventually(
-            lambda: json.loads(first.shell("tutti doctor -o json").stdout)["findings"]
+            lambda: json.loads(first.shell("tutti admin doctor -o json").stdout)["findings"]
         )
         assert (finding["subject"], finding["message"]) == (
             "node 2",
             "the certificate of the API has expired",
         )
-        eventually(lambda: finding["message"] in first.shell("tutti attention -o json").stdout)
+        eventually(lambda: finding["message"] in first.shell("tutti status -o json").stdout)
         assert "credential-expires" in others[0].log.read_text()
 
 

@@ -29,7 +29,7 @@ def test_each_attempt_has_the_process_state_of_a_new_interpreter(server, step):
     keys = {"bundle": bundle(server, files), "secrets": SECRETS}
     leave = step(
         "import flow; [path.touch() for path in places()]; os.environ.update(TRACE='x', LANG='x'); os.umask(0o777); os.chdir('/')",
-        only_first="x",
+        params={"only_first": "x"},
         **keys,
     )
     look = step(
@@ -173,8 +173,8 @@ def test_a_later_step_gets_the_values_of_a_new_interpreter(
         ".tutti/import-paths": "site-packages",
         "site-packages/visitor.py": f"import os; {VISIT}",
     }
-    keys = {"bundle": bundle(node, files), "same": "x"}
-    look = step("import flow", expression, region="own", **keys)
+    keys = {"bundle": bundle(node, files), "params": {"same": "x"}}
+    look = step("import flow", expression, **keys | {"params": {"same": "x", "region": "own"}})
     run = Run(
         node,
         step(f"import flow; {first}", **keys),
@@ -199,7 +199,7 @@ def test_exit_handlers_run_when_a_later_step_needs_a_new_interpreter(node, step,
     run = Run(
         node,
         step(f"atexit.register(os.mkdir, '{tmp_path}/exited'); atexit.register(print, 'bye')"),
-        step(OMP_NUM_THREADS=1),
+        step(params={"OMP_NUM_THREADS": 1}),
     ).wait()
     assert (calls(run, 1), (tmp_path / "exited").exists()) == ([1], True)
 

@@ -156,7 +156,7 @@ def test_a_server_that_is_not_root_also_reuses_a_sandbox(monkeypatch, call, code
                 call(
                     "evaluate",
                     {"expression": "os.listdir('/step/bundle')"},
-                    bundle=bundle(node, {file: ""}),
+                    bundle=bundle(node, {file: "", ".tuttiignore": f"!{file}\n.tuttiignore\n"}),
                 )
                 for file in "ab"
             ]

@@ -8,6 +8,7 @@ from executor_harness import Executor, connected, executor_port, make_token
 from harness import Node, eventually
 from isolation_harness import Step, StrictStep, definition, job, need_namespaces
 from python_harness import metric
+from yaml_format import maestro_format
 
 CAPACITY = ("--process-cpus", 4, "--gpu-devices", "5,1,2", "--process-slots", 8)
 SHOW = 'echo "[${CUDA_VISIBLE_DEVICES-unset}]"'
@@ -219,8 +220,9 @@ def test_a_push_rejects_an_invalid_request(node, keys, message):
 @pytest.mark.parametrize(
     "value", [{"cpus": 64, "partition": "large"}, {"cpus": 64, "gpus": 8}, {"gpus": "a100:2"}]
 )
+@maestro_format()
 def test_the_setting_stays_a_parameter_outside_the_strict_format(node, value):
-    step = Step(node, "echo $job_resources $OMP_NUM_THREADS", job_resources=value)
+    step = Step(node, "echo $$job_resources $$OMP_NUM_THREADS", job_resources=value)
     assert json.loads(step.output()) == value
     assert "reserves nothing" in step.end
 

@@ -213,11 +213,11 @@ def test_run_sets_data_and_never_code(node, olga):
 
 def test_the_daily_commands_need_no_right_on_the_cluster(node, olga):
     file = node.file(
-        "workflow: {id: o.cli, day: 1, access_control: {run: [carl]}, jobs: [job: {id: a, type: shell, script: echo $day}]}"
+        "workflow: {id: o.cli, params: {day: 1}, access_control: {run: [carl]}, jobs: [job: {id: a, type: shell, script: echo $day}]}"
     )
     node.tutti("run", file, token=olga.token)
     token = User(node, "carl").token
-    for line in ("run o.cli -p day=7", "ps", "get o.cli", "why o.cli", "attention"):
+    for line in ("run o.cli -p day=7", "runs --active", "get o.cli", "why o.cli", "status"):
         node.tutti(*line.split(), token=token)
     assert "7" in node.tutti("logs", "o.cli/2/a", token=token).stdout
     assert (

@@ -84,7 +84,7 @@ def test_retry_now_skips_the_backoff_and_uses_up_the_retry(node):
     instance = start(node, "backoff")
     assert (
         summary(node, instance, waiting=True, waits_for="retry")["command"]
-        == "tutti retry backoff 1 a"
+        == "tutti step retry backoff 1 a"
     )
     node.tutti("step", "retry", "backoff", 1, "a")
     summary(node, instance, status="FAILED")

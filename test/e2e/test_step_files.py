@@ -9,6 +9,7 @@ from files_harness import Run, archive, push, reference
 from harness import ROOT, eventually
 from isolation_harness import RULES, job, need_namespaces
 from secret_harness import set_secret
+from yaml_format import maestro_format
 
 WRITE = job("echo rows > out.csv", "extract", output_files=["out.csv"])
 READ = job("cat in.csv", "load", input_files={"in.csv": "extract/out.csv"})
@@ -194,15 +195,13 @@ def test_a_missing_output_fails_its_step_only_if_another_step_reads_it(node):
         "mkdir out; cd out; touch $(seq 501)",
     ],
 )
-def test_outputs_that_cannot_be_stored_fail_their_step_only_if_another_step_reads_them(
-    node, script
-):
+def test_outputs_that_cannot_be_stored_fail_their_step(node, script):
     write = job(script.format(outside=node.file("private", "outside.txt")), output_files=["out"])
     run = Run(node, write, job("true", "reader", input_files={"in": "a/out"}))
     assert run.failure()[0] == "invalid_files"
     assert not run.files()
-    unread = Run(node, write).succeeded()
-    assert "Cannot store the output file" in unread.timeline()
+    unread = Run(node, write)
+    assert unread.failure()[0] == "invalid_files"
     assert not unread.files()
 
 
@@ -224,7 +223,7 @@ def test_too_many_entries_among_the_attachments_cause_a_warning(node):
         ),
         (
             [WRITE, {"job": {"id": "a", "type": "noop", "input_files": {"in": "extract/out.csv"}}}],
-            "no process",
+            "has no setting",
         ),
         (
             [
@@ -237,7 +236,7 @@ def test_too_many_entries_among_the_attachments_cause_a_warning(node):
                     }
                 }
             ],
-            "pod",
+            "has no setting",
         ),
     ],
 )
@@ -247,13 +246,14 @@ def test_a_push_rejects_files_that_cannot_be_provided(node, jobs, cause):
     assert cause in response.body.decode()
 
 
+@maestro_format()
 def test_params_with_these_names_keep_their_meaning(node):
     keys = {
         "bundle": "premium",
         "input_files": {"orders": "data/orders.csv"},
         "output_files": ["s3://b/x", "y"],
     }
-    run = Run(node, job("echo $bundle $input_files $output_files; ls", **keys)).succeeded()
+    run = Run(node, job("echo $$bundle $$input_files $$output_files; ls", **keys)).succeeded()
     assert run.log() == 'premium {"orders":"data/orders.csv"} ["s3://b/x","y"]\n'
     hints = node.tutti(
         "validate", node.file("workflow: " + json.dumps({"id": "w", "jobs": [job("true", **keys)]}))
@@ -432,6 +432,6 @@ def test_files_and_bundles_reach_other_nodes(start_cluster):
 def test_appending_to_a_file_of_the_run_gets_a_warning(node, path, warns):
     copy = f'{{from: {{path: /srv/in.csv}}, to: {{path: "{path}"}}, mode: append}}'
     pushed = node.push(
-        f"workflow: {{id: appending, owner: ana, base: /srv, jobs: [job: {{id: a, copy: {copy}}}]}}"
+        f"workflow: {{id: appending, owner: ana, params: {{base: /srv}}, jobs: [job: {{id: a, copy: {copy}}}]}}"
     )
     assert ("keeps no rows of earlier runs" in pushed.stderr) == warns

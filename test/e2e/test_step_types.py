@@ -7,6 +7,7 @@ import pytest
 from harness import BIN, ROOT, eventually
 from login_harness import LoginNode
 from role_harness import MANUAL, User, texts
+from yaml_format import maestro_format
 
 ECHO = "java: /bin/echo"
 
@@ -57,6 +58,7 @@ def push_template(node, name, step_type, params):
         ("type: shell, script: 'true', jar: {anything: 1}", "Shell", None),
     ],
 )
+@maestro_format()
 def test_type_resolution(node, keys, step_type, sub_type):
     node.push(workflow("resolved", f"id: a, {keys}"))
     step = stored_step(node, "resolved")
@@ -69,13 +71,13 @@ def test_type_resolution(node, keys, step_type, sub_type):
         ("jar: {path: a.jar}, http: {url: 'http://127.0.0.1/'}", "ambiguous"),
         ("type: JAR, jar: {path: a.jar}", "Jar"),
         ("type: Jar", "map jar"),
-        ("type: Jar, jar: a.jar", "jar must be a map"),
-        ("jar: {path: a.jar, clas: x.Main}", "jar.clas"),
+        ("type: Jar, jar: a.jar", "expected a map"),
+        ("jar: {path: a.jar, clas: x.Main}", '"clas"'),
         ("jar: {path: a.jar, args: --day 5}", "jar.args"),
-        ("jar: {path: [a.jar]}", "jar.path"),
+        ("jar: {path: [a.jar]}", "expected a single value"),
         ("jar: {path: ''}", "jar.path"),
         ("jar: {path: a.jar}, script: ls", "script"),
-        ("jar: {path: a.jar}, sandbox: {memory: 5}", "sandbox"),
+        ("jar: {path: a.jar}, sandbox: {memory: 5}", '"memory"'),
     ],
 )
 def test_a_push_rejects_what_the_descriptor_does_not_allow(node, keys, named):
@@ -84,6 +86,7 @@ def test_a_push_rejects_what_the_descriptor_does_not_allow(node, keys, named):
     assert named in done.stderr
 
 
+@maestro_format()
 def test_a_lowercase_type_with_the_map_gets_a_hint(node):
     text = workflow("lowercase", "id: a, type: jar, jar: {path: a.jar}")
     for done in (node.tutti("validate", node.file(text)), node.push(text)):
@@ -111,14 +114,22 @@ def test_json_uses_the_exact_name_and_may_use_a_map_of_strings(node):
 
 def test_a_reference_supplies_a_list(node):
     node.run(
-        workflow("listed", f"id: a, jar: {{{ECHO}, path: a.jar, args: $days}}", keys="days: [1, 2]")
+        workflow(
+            "listed",
+            f"id: a, jar: {{{ECHO}, path: a.jar, args: $days}}",
+            keys="params: {days: [1, 2]}",
+        )
     )
     assert log(node, "listed") == "-jar a.jar 1 2"
 
 
 def test_a_wrong_evaluated_setting_fails_without_a_retry(node):
     node.run(
-        workflow("late", f"id: a, jar: {{{ECHO}, path: a.jar, memory: $size}}", keys="size: lots"),
+        workflow(
+            "late",
+            f"id: a, jar: {{{ECHO}, path: a.jar, memory: $size}}",
+            keys="params: {size: lots}",
+        ),
         code=1,
     )
     attempt = node.get("/workflows/late/instances/1/runs/1/steps/a/attempts/latest")
@@ -158,9 +169,9 @@ def test_the_run_role_supplies_only_settings_that_are_data(tmp_path):
             "s.data": "path: a.jar, args: [$word]",
             "s.program": "path: $word",
         }.items():
-            text = workflow(name, f"id: a, jar: {{{ECHO}, {settings}}}", keys="word: a").replace(
-                "  owner: ana\n", ""
-            )
+            text = workflow(
+                name, f"id: a, jar: {{{ECHO}, {settings}}}", keys="params: {word: a}"
+            ).replace("  owner: ana\n", "")
             node.tutti("push", node.file(text), token=author.token)
         assert caller.wait(caller.start("s.data", word="b")) == "SUCCEEDED"
         denied = caller.call(

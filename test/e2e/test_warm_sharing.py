@@ -79,7 +79,7 @@ def test_the_libraries_of_one_workflow_do_not_change_the_result_of_another(node,
 
 def test_bundles_and_parameters_affect_imports_as_in_a_new_interpreter(node, call, code):
     cases = [(["user", "base"], files, {}) for files in SHADOWS] + [
-        (["user", "base"], {}, {"flavor": "x"})
+        (["user", "base"], {}, {"params": {"flavor": "x"}})
     ]
     assert len(compare_with_cold(node, call, code, cases)) == 2
 
@@ -345,7 +345,7 @@ def test_a_restarted_node_starts_its_parents_before_their_jobs(server, start_nod
         python={"preload": ["absent", "loud"]},
         bundle=bundle(node, {"a": ""}),
         secrets=SECRETS,
-        color="crimson",
+        params={"color": "crimson", "label": "s0"},
     )
     assert Run(node, job).wait().log(0, "stderr") == "imported\n"
     node.stop()

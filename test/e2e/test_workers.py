@@ -25,9 +25,9 @@ class Flow:
         self.node = node
         self.name = f"kind{next(NUMBERS)}"
         self.pushed = node.push(
-            f"workflow:\n  id: {self.name}\n  owner: ana\n  run_strategy: PARALLEL\n  workflow_concurrency: 99\n  day: 7\n"
+            f"workflow:\n  id: {self.name}\n  owner: ana\n  run_strategy: PARALLEL\n  workflow_concurrency: 99\n  params: {{day: 7}}\n"
             "  step_concurrency: 99\n  jobs:\n    - "
-            + job.replace("{job}", f"job: {{id: a, type: {self.name}, {keys}}}")
+            + job.replace("{job}", f"job: {{id: a, type: worker, sub_type: {self.name}, {keys}}}")
         )
 
     def start(self, count=1):
@@ -91,7 +91,7 @@ def counts(node, flow):
 
 
 def test_a_job_has_params_and_ends_with_outputs_and_artifacts(node):
-    flow = Flow(node, "who: 'ada ${day}'").start()
+    flow = Flow(node, "params: {who: 'ada ${day}'}").start()
     assert f"no worker for {flow.name} is connected" in flow.pushed.stderr
     worker = Worker(flow)
     job = worker.take()
@@ -527,8 +527,11 @@ def example_worker(node):
 def test_the_example_worker_passes_over_a_dead_node_succeeds_fails_and_stops(node):
     node.tutti("run", ROOT / "examples/enrich.yaml")
     assert node.tutti("logs", "enrich-customer", 1, "report").stdout == "found Ada\n"
-    Flow(node, job="job: {id: a, type: enrich}").start().says("KeyError")
-    flow = Flow(node, job="job: {id: a, type: enrich, customer: bo, seconds: 900}").start()
+    Flow(node, job="job: {id: a, type: worker, sub_type: enrich}").start().says("KeyError")
+    flow = Flow(
+        node,
+        job="job: {id: a, type: worker, sub_type: enrich, params: {customer: bo, seconds: 900}}",
+    ).start()
     flow.says("is running the job")
     node.tutti("stop", flow.name, 1)
     flow.reaches("STOPPED")

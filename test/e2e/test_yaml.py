@@ -1,4 +1,4 @@
-"""Definitions in YAML, `-p`, and the examples, with the real programs."""
+"""Definitions in Maestro's YAML format, `-p`, and the examples, with the real programs."""
 
 import email
 import http.server
@@ -10,6 +10,8 @@ import threading
 
 import pytest
 from harness import BIN, PATIENCE, ROOT, eventually
+
+pytestmark = pytest.mark.usefixtures("in_maestro_format")
 
 EXAMPLES = ROOT / "examples"
 YAML = {"Content-Type": "application/yaml"}

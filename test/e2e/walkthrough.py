@@ -26,7 +26,6 @@ WORKED_CASES = [
     "docs/reference/copy-files.md",
     "docs/reference/copy.md",
     "docs/reference/deployments.md",
-    "docs/reference/editions.md",
     "docs/reference/partitions.md",
     "docs/reference/python-behavior.md",
     "docs/reference/restarts.md",
