@@ -124,9 +124,10 @@ def program(seed, is_dynamic):
 
 
 def download(node, run, directory):
-    """The names that `tutti files` has saved."""
+    """The names that `tutti run files` has saved."""
     command = [
         BIN / "tutti",
+        "run",
         "files",
         run.workflow_id,
         str(run.instance_id),

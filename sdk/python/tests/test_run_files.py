@@ -263,7 +263,7 @@ def main():
     os.chdir("sub")
     assert (run := node.start(workflow)).result(PATIENCE) == "made.txt made near top x"
     assert not run.warnings()
-    for command in (main, lambda words: subprocess.call([BIN / "tutti", *words])):
+    for command in (main, lambda words: subprocess.call([BIN / "tutti", "run", *words])):
         for directory, root in ((".", ".."), ("saved", "saved")):
             assert (
                 command(["files", workflow.id, "1", "--download", directory, "-s", node.url]) == 0
