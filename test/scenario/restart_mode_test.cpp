@@ -9,23 +9,24 @@ using namespace tutti::scenario;
 namespace {
 
 /// A step as the SDK writes it.
-std::string call(const std::string& id) {
+std::string traced_call(const std::string& id) {
   return "job: {id: " + id + ", type: shell, command: work, params: {tutti_fingerprint: " + id
          + "}}";
 }
 
-std::string in_order(const std::string& jobs) {
+std::string sequential_flow(const std::string& jobs) {
   return "dag: sequential\njobs: [" + jobs + "]";
 }
 
 std::string traced() {
-  return in_order("job: {id: gate, type: noop, generated: true, params: {tutti_fingerprint: g}}, "
-                  + call("charge") + ", " + call("result"));
+  return sequential_flow(
+    "job: {id: gate, type: noop, generated: true, params: {tutti_fingerprint: g}}, "
+    + traced_call("charge") + ", " + traced_call("result"));
 }
 
 std::string dynamic() {
-  return in_order("job: {id: result, python: {function: 'flow:main', dynamic: true}, "
-                  "params: {tutti_fingerprint: driver}}");
+  return sequential_flow("job: {id: result, python: {function: 'flow:main', dynamic: true}, "
+                         "params: {tutti_fingerprint: driver}}");
 }
 
 class mode_world : public world {
@@ -125,9 +126,10 @@ TEST_CASE("the mode may change if only generated steps have finished") {
 
 TEST_CASE("a finished iteration of an incomplete loop keeps the mode") {
   mode_world w;
-  w.push(in_order("foreach: {id: f, params: {tutti_fingerprint: f}, loop_params: {i: [1, 2]}, "
-                  "jobs: ["
-                  + call("charge") + "]}"));
+  w.push(
+    sequential_flow("foreach: {id: f, params: {tutti_fingerprint: f}, loop_params: {i: [1, 2]}, "
+                    "jobs: ["
+                    + traced_call("charge") + "]}"));
   w.start();
   w.done("charge", w.iteration("f", 1));
   w.stop();
@@ -162,7 +164,7 @@ TEST_CASE("a subworkflow in another mode fails its step, and continues once the 
   mode_world w;
   const run_at child{1, 0, "child"};
   w.push(traced(), {.workflow = "child"});
-  w.push(in_order("subworkflow: {id: call, workflow_id: child, version: active}"));
+  w.push(sequential_flow("subworkflow: {id: call, workflow_id: child, version: active}"));
   w.start();
   w.fail_traced(child);
   w.push(dynamic(), {.workflow = "child"});

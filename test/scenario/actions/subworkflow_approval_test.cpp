@@ -4,6 +4,8 @@
 #include "runtime/views/trials.hpp"
 #include "test/scenario/support/recording_world.hpp"
 
+#include <fmt/format.h>
+
 /// An approval in a subworkflow also covers the steps after that subworkflow.
 namespace tutti::scenario {
 
@@ -130,7 +132,7 @@ TEST_CASE("each payment after a subworkflow has its own answer, however that is 
     CAPTURE(gate);
     payment_world w;
     w.push_jobs(gate_calling(), "middle");
-    w.begin(quote_job + gate + paying_job, "amount: 100, child: review");
+    w.begin(fmt::format("{}{}{}", quote_job, gate, paying_job), "amount: 100, child: review");
     CHECK(w.skip_error("gate") == names_approval);
     w.reject(100);
     CHECK(w.skip_error("gate") == names_approval);
@@ -228,7 +230,8 @@ TEST_CASE("a step after an approval has no trial of its own") {
   for (const auto is_called : {false, true}) {
     CAPTURE(is_called);
     payment_world w;
-    const auto jobs = quote_job + (is_called ? gate_calling() : asking_job) + paying_job;
+    const auto jobs = fmt::format("{}{}{}", quote_job, is_called ? gate_calling() : asking_job,
+                                  paying_job);
     w.begin(jobs);
     w.decide(100, true, is_called ? "review" : "wf");
     REQUIRE(w.outcome() == "SUCCEEDED 100");

@@ -6,17 +6,17 @@ namespace tutti::scenario {
 /// Maestro's format instead, for a test that is about that format.
 class maestro_format {
 public:
-  maestro_format() { ++count_; }
+  maestro_format() { ++count; }
 
-  ~maestro_format() { --count_; }
+  ~maestro_format() { --count; }
 
   maestro_format(const maestro_format&) = delete;
   maestro_format& operator=(const maestro_format&) = delete;
 
-  static bool is_selected() { return count_ > 0; }
+  static bool is_selected() { return count > 0; }
 
 private:
-  static inline int count_ = 0;
+  static inline int count = 0;
 };
 
 } // namespace tutti::scenario

@@ -10,6 +10,8 @@
 #include <boost/json/value.hpp>
 #include <doctest/doctest.h>
 
+#include <fmt/format.h>
+
 using namespace tutti;
 
 namespace {
@@ -24,7 +26,7 @@ model::workflow_create_request read_job(const std::string& marker, const std::st
   return *request;
 }
 
-model::workflow read_json(const std::string& workflow) {
+model::workflow json_with_defaults(const std::string& workflow) {
   const auto request
     = dsl::read_json_workflow(*model::parse_text(R"({"workflow": {"id": "w", )" + workflow + "}}"));
   REQUIRE_MESSAGE(request, request.error().message);
@@ -94,7 +96,8 @@ TEST_CASE("a Copy step evolves a table unless it says otherwise, in every format
     CHECK(setting(table + ", evolve: false") == "false");
     CHECK(setting("to: {path: /b.csv}") == "absent");
   }
-  CHECK(setting_in(read_json(R"("steps": [{"step": {"id": "a", "type": "Copy", "params": {"copy":
+  CHECK(setting_in(json_with_defaults(
+                     R"("steps": [{"step": {"id": "a", "type": "Copy", "params": {"copy":
     {"type": "MAP", "value": {"to": {"type": "STRING_MAP", "value": {"table": "a"}}}}}}}])"),
                    "copy", "evolve")
         == "true");
@@ -132,9 +135,9 @@ TEST_CASE("the spelling of a table does not matter, in any format") {
   for (const auto* marker : {"", "tutti: 2"}) {
     const auto stored = [&](const std::string& table) {
       const auto signal = "{'table:dwh/" + table + "': {day: $day}}";
-      return model::json_text(read_job(marker,
-                                       "type: noop, wait_for: " + signal + ", announce: " + signal,
-                                       "start_on: " + signal + ", "));
+      return model::json_text(
+        read_job(marker, fmt::format("type: noop, wait_for: {0}, announce: {0}", signal),
+                 "start_on: " + signal + ", "));
     };
     CHECK(stored("public.Orders") == stored("orders"));
   }
@@ -142,7 +145,8 @@ TEST_CASE("the spelling of a table does not matter, in any format") {
 
 TEST_CASE("the writes of one table without keys are merged, unless the workflow holds them") {
   const auto is_merged = [](const std::string& keys) {
-    const auto definition = read_json(keys + R"("start_on": {"table:dwh/a": {}}, "steps": [])");
+    const auto definition
+      = json_with_defaults(keys + R"("start_on": {"table:dwh/a": {}}, "steps": [])");
     return definition.signal_triggers->front().definitions->begin()->second.whole.has_value();
   };
   CHECK(is_merged(""));
@@ -152,10 +156,10 @@ TEST_CASE("the writes of one table without keys are merged, unless the workflow 
 TEST_CASE("only the strict format marks the step of a template") {
   const std::string steps
     = R"("steps": [{"step": {"id": "a", "type": "Notebook", "sub_type": "label"}}])";
-  const auto maestro = read_json(steps).steps.front();
+  const auto maestro = json_with_defaults(steps).steps.front();
   CHECK_FALSE((maestro.strict_template.has_value() || maestro.strict_outputs.has_value()));
   for (const auto* marker : {R"("tutti": 1, )", R"("tutti": 2, )"})
-    CHECK(read_json(marker + steps).steps.front().strict_template.value_or(false));
+    CHECK(json_with_defaults(marker + steps).steps.front().strict_template.value_or(false));
 }
 
 TEST_CASE("a strict version has the fields that a member of protocol 7 needs") {
