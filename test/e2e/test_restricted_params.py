@@ -7,7 +7,7 @@ from harness import eventually
 from login_harness import LoginNode
 from role_harness import MANUAL, User, grant, texts
 from secret_harness import serving, set_secret
-from yaml_format import is_maestro_format, maestro_format
+from yaml_format import maestro_format
 
 AGAIN = {"restart_policy": "RESTART_FROM_BEGINNING"}
 ONE_DAY = {"from": "2026-01-01", "to": "2026-01-01", "daily": True}
@@ -42,9 +42,7 @@ def bob(node):
 
 
 def with_params(keys):
-    """Moves the keys that are no settings into `params`, in the strict format."""
-    if is_maestro_format():
-        return keys
+    """Moves the keys that are no settings into `params`."""
     settings = {name: value for name, value in keys.items() if name in SETTINGS}
     params = {name: value for name, value in keys.items() if name not in SETTINGS}
     return settings | ({"params": params} if params else {})
@@ -319,7 +317,9 @@ def test_the_restriction_follows_a_value(olga, bob, route):
 @maestro_format()
 def test_the_restriction_follows_a_value_that_is_pasted_into_scripts(olga, bob):
     first = shell("""echo '{"x": "/usr/bin/$tool"}' > $$TUTTI_OUTPUT""", "first")
-    push(olga, "s.pasted", first, shell("${x@first}"), params=texts(tool="true"), dag="sequential")
+    jobs = [first, shell("${x@first}")]
+    text = json.dumps({"id": "s.pasted", "tool": "true", "dag": "sequential", "jobs": jobs})
+    olga.node.tutti("push", olga.node.file(f"workflow: {text}"), token=olga.token)
     assert succeeds(olga, "s.pasted", tool="pwd")
     assert DENIED in failure(bob, bob.start("s.pasted", tool="pwd"))
 
