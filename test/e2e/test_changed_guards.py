@@ -54,7 +54,7 @@ def test_a_restart_follows_params_that_are_added_to_the_list_or_removed(olga, bo
     push(
         olga,
         "s.listed",
-        shell("true", "first", x="$derived"),
+        {"job": shell("true", "first")["job"] | {"x": "$derived"}},
         shell("${x@first}"),
         tool="true",
         derived="${tool}",

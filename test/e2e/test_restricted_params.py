@@ -7,7 +7,7 @@ from harness import eventually
 from login_harness import LoginNode
 from role_harness import MANUAL, User, grant, texts
 from secret_harness import serving, set_secret
-from yaml_format import maestro_format
+from yaml_format import is_maestro_format, maestro_format
 
 AGAIN = {"restart_policy": "RESTART_FROM_BEGINNING"}
 ONE_DAY = {"from": "2026-01-01", "to": "2026-01-01", "daily": True}
@@ -58,7 +58,8 @@ def call(child, **keys):
 
 
 def push(user, name, /, *jobs, **keys):
-    text = "workflow: " + json.dumps({"id": name, **with_params(keys), "jobs": list(jobs)})
+    keys = keys if is_maestro_format() else with_params(keys)
+    text = "workflow: " + json.dumps({"id": name, **keys, "jobs": list(jobs)})
     return user.node.tutti("push", user.node.file(text), token=user.token)
 
 
@@ -317,9 +318,7 @@ def test_the_restriction_follows_a_value(olga, bob, route):
 @maestro_format()
 def test_the_restriction_follows_a_value_that_is_pasted_into_scripts(olga, bob):
     first = shell("""echo '{"x": "/usr/bin/$tool"}' > $$TUTTI_OUTPUT""", "first")
-    jobs = [first, shell("${x@first}")]
-    text = json.dumps({"id": "s.pasted", "tool": "true", "dag": "sequential", "jobs": jobs})
-    olga.node.tutti("push", olga.node.file(f"workflow: {text}"), token=olga.token)
+    push(olga, "s.pasted", first, shell("${x@first}"), tool="true", dag="sequential")
     assert succeeds(olga, "s.pasted", tool="pwd")
     assert DENIED in failure(bob, bob.start("s.pasted", tool="pwd"))
 
