@@ -450,6 +450,8 @@ json_result run_list(const api_deps& deps, param_reader& params, survey_view vie
   boost::json::array platform;
   if (view == survey_attention && deps.node) {
     platform = deps.node->platform_problems();
+    // A member that is cut off may accept a revoked token, which must not see these records.
+    const actors::record_store::diagnosis_scope only_current_records{false};
     for (auto& item : auth::expiring_tokens(deps, params.asked()))
       platform.push_back(std::move(item));
     for (auto& item : visible_push_errors(deps, params.asked()))

@@ -51,12 +51,16 @@ std::string_view bearer_of(const http::request& req) {
 }
 
 /// Whether the request only diagnoses the cluster, and so must work without a quorum. The web UI
-/// needs `whoami` before it shows any page. A GET never runs an action of the admin shell.
+/// needs `whoami` before it shows any page. The token may have been revoked, so these are only the
+/// commands of the admin shell that show nothing of workflows. A GET never runs an action.
 bool is_diagnosis(const http::request& req) {
   static constexpr auto paths = std::to_array<std::string_view>(
     {"/metrics", "/api/v3/node", "/api/v3/cluster", "/api/v3/cluster/doctor", "/api/v3/executors",
      "/api/v3/attention", "/api/v3/whoami"});
-  const auto is_shell = req.path.starts_with("/api/v3/shell/") && req.segments.size() == 4;
+  static constexpr auto commands = std::to_array<std::string_view>(
+    {"help", "members", "problems", "queues", "report", "shards", "stat", "status", "storage"});
+  const auto is_shell = req.path.starts_with("/api/v3/shell/") && req.segments.size() == 4
+                        && std::ranges::count(commands, req.segments.back()) > 0;
   return req.method == "GET" && (is_shell || std::ranges::count(paths, req.path) > 0);
 }
 
