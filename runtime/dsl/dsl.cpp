@@ -250,17 +250,15 @@ result<model::workflow_create_request> read_checked(std::string_view yaml,
   return request;
 }
 
-} // namespace
-
-model::workflow_create_request read_document(node& document, reading& in) {
+void prepare_document(node& document, reading& in) {
   in.strict = strict::is_strict(document);
-  if (in.strict) {
+  if (in.strict)
     strict::lower_document(document, in);
-    if (!in.out.empty())
-      return {};
-  } else {
+  else
     in.mentioned = mentioned_names(document);
-  }
+}
+
+model::workflow_create_request read_prepared_document(node& document, reading& in) {
   model::workflow_create_request request;
   if (const auto* whole = document.find(root_words[0]); whole && has_json_steps(whole->value)) {
     request = read_json_request(document, in.out).value_or(request);
@@ -272,6 +270,30 @@ model::workflow_create_request read_document(node& document, reading& in) {
   if (in.strict)
     model::step_types::mark_strict_code(request.workflow.steps);
   return request;
+}
+
+} // namespace
+
+model::workflow_create_request read_document(node& document, reading& in) {
+  prepare_document(document, in);
+  if (in.strict && !in.out.empty())
+    return {};
+  return read_prepared_document(document, in);
+}
+
+result<model::workflow_create_request>
+read_accepted_workflow(std::string_view yaml, const template_lookup& find_template) {
+  try {
+    report ignored;
+    auto document = load_tree(yaml, ignored);
+    if (!document)
+      return ignored.to_error();
+    reading in{ignored, find_template};
+    prepare_document(*document, in);
+    return read_prepared_document(*document, in);
+  } catch (const std::exception& why) {
+    return error{ec::internal, std::string{"the YAML document could not be read: "} + why.what()};
+  }
 }
 
 result<model::workflow_create_request> read_workflow(std::string_view yaml,

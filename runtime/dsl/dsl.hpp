@@ -79,4 +79,9 @@ result<model::workflow_create_request> read_workflow(std::string_view yaml,
                                                      const template_lookup& find_template = {},
                                                      std::vector<mistake>* hints = nullptr);
 
+/// Reads a document that another release has accepted, and ignores what this one rejects in it. A
+/// part with such an error may be incomplete.
+result<model::workflow_create_request> read_accepted_workflow(std::string_view yaml,
+                                                              const template_lookup& find_template);
+
 } // namespace tutti::dsl

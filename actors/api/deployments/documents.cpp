@@ -10,6 +10,7 @@
 #include "actors/api/workflows/editor.hpp"
 #include "actors/api/workflows/template_body.hpp"
 #include "actors/api/workflows/yaml_definition.hpp"
+#include "actors/node/version.hpp"
 #include "runtime/base/relative_path.hpp"
 #include "runtime/dsl/connection_reader.hpp"
 #include "runtime/dsl/signals/declaration_reader.hpp"
@@ -42,6 +43,9 @@
 // *leftover*: it is kept, or retired if the deployment prunes. Nothing is pruned after an error, so
 // an unreadable file is not mistaken for a deleted one. Errors are collected in the draft by file.
 // `check_manifest` runs the same code without a server.
+//
+// In a rollback or promotion, a document that another release has read gets its stored definition
+// (earlier_definitions.cpp). That definition has passed the checks of its own release.
 namespace tutti::http {
 
 namespace {
@@ -302,7 +306,8 @@ private:
   /// Templates use each other, so the types of their jobs are known only after all were read.
   void check_templates() {
     for (const auto& entry : draft_.templates)
-      if (auto& object = draft_.objects[entry.second]; object.is_written())
+      if (auto& object = draft_.objects[entry.second];
+          object.is_written() && documents_[entry.second].is_of_this_release())
         if (const auto ok = check_own_template(documents_[entry.second], object); !ok)
           draft_.reject(entry.second, ok.error());
   }
@@ -314,6 +319,7 @@ private:
     if (draft_.stored_templates && dsl::is_template_document(document.text))
       definition
         = TUTTI_TRY(read_yaml_template(document.text, draft_.template_reader(), hints)).definition;
+    engine::add_defaults_beside_templates(*definition, draft_.template_reader());
     object.warnings = TUTTI_TRY(check_template(*definition, document.text, draft_.limits,
                                                *draft_.language, draft_.template_reader()));
     std::ranges::move(dsl::to_strings(hints), std::back_inserter(object.warnings));
@@ -345,12 +351,27 @@ private:
     return model::from_json<model::job_template_create_request>(value);
   }
 
-  status read_template(manifest_document& document, engine::project_object& object) const {
+  bool is_restored(const manifest_document& document) const {
+    return draft_.earlier && !document.is_of_this_release();
+  }
+
+  result<model::job_template> template_of_document(manifest_document& document) const {
+    if (is_restored(document)) {
+      auto stored = TUTTI_TRY(draft_.earlier->find_template(document.name));
+      if (stored)
+        return std::move(*stored);
+    }
+    document.release = actors::program_version;
     auto body = TUTTI_TRY(read_template_request(document));
     body.owner = model::user{owner_, {}, false};
+    return template_from_body(std::move(body), draft_.limits);
+  }
+
+  status read_template(manifest_document& document, engine::project_object& object) const {
+    auto made = TUTTI_TRY(template_of_document(document));
+    made.metadata->owner = model::user{owner_, {}, false};
     if (draft_.manifest.git)
-      body.git_info = git_of(document);
-    auto made = TUTTI_TRY(template_from_body(std::move(body), draft_.limits));
+      made.metadata->git_info = git_of(document);
     const std::string job_type = made.definition->job_type;
     document.name = job_type + ":" + made.definition->version;
     document.bundles = model::bundles_of_template(*made.definition);
@@ -427,7 +448,26 @@ private:
     return read_yaml_definition(document.text, type_of, &hints);
   }
 
-  status read_workflow(manifest_document& document, engine::project_object& object) {
+  /// The file of a restored workflow still has its properties, and what an environment leaves out.
+  result<model::workflow_create_request>
+  read_accepted_request(const manifest_document& document) const {
+    const auto templates = draft_.template_reader();
+    const auto type_of = [&](std::string_view name, std::string_view version) {
+      const auto found = templates(name, version);
+      return found && *found && (*found)->definition ? (*found)->definition->step_type
+                                                     : std::nullopt;
+    };
+    std::vector<dsl::mistake> hints;
+    auto body = TUTTI_TRY(document.is_json ? read_json_request(document, templates, hints)
+                                           : dsl::read_accepted_workflow(document.text, type_of));
+    body.workflow.id = document.name;
+    // A call that cannot be linked only lacks the notifications inside its template.
+    (void)engine::link_templates(body.workflow, {.find = templates, .language = draft_.language});
+    return body;
+  }
+
+  result<model::workflow_create_request> read_linked_request(manifest_document& document,
+                                                             engine::project_object& object) const {
     std::vector<dsl::mistake> hints;
     // Note whether the workflow uses any template. The lookup also gets built-in step types, which
     // do not count unless a template has that name.
@@ -439,6 +479,21 @@ private:
     };
     auto body = TUTTI_TRY(document.is_json ? read_json_request(document, templates, hints)
                                            : read_yaml_request(document, templates, hints));
+    document.release = actors::program_version;
+    document.name = body.workflow.id;
+    if (document.name.empty())
+      return bad_request("workflow.id is required");
+    object.warnings = TUTTI_TRY(link_workflow(document, body.workflow, templates));
+    std::ranges::move(dsl::to_strings(hints), std::back_inserter(object.warnings));
+    return body;
+  }
+
+  status read_workflow(manifest_document& document, engine::project_object& object) {
+    std::optional<model::workflow> stored;
+    if (is_restored(document))
+      stored = TUTTI_TRY(draft_.earlier->find_workflow(document.name));
+    auto body = TUTTI_TRY(stored ? read_accepted_request(document)
+                                 : read_linked_request(document, object));
     auto source = TUTTI_TRY(take_version_source(
       document.is_json ? std::string_view{} : document.text, std::nullopt, body));
     if (const auto* written = draft_.manifest.sources.find(document.source_digest))
@@ -446,13 +501,6 @@ private:
                                       .text = *written};
     if (source)
       source->name = last_component(document.path);
-    document.name = body.workflow.id;
-    if (document.name.empty())
-      return bad_request("workflow.id is required");
-    object.warnings = TUTTI_TRY(link_workflow(document, body.workflow, templates));
-    const auto bundles = engine::bundles_of(body.workflow);
-    document.bundles.assign(bundles.begin(), bundles.end());
-    std::ranges::move(dsl::to_strings(hints), std::back_inserter(object.warnings));
     auto& properties = body.properties ? *body.properties : body.properties.emplace();
     if (properties.tags && !properties.tags->empty())
       return bad_request("a deployment cannot set properties.tags; use the tags of the workflow");
@@ -468,6 +516,12 @@ private:
     }
     TUTTI_TRY(model::resolve_calendar(body.workflow, draft_.project_file.calendars));
     apply_alert_policy(draft_.project_file.alerts, body);
+    if (stored) {
+      TUTTI_TRY(draft_.earlier->detach(*stored, body.workflow));
+      body.workflow = std::move(*stored);
+    }
+    const auto bundles = engine::bundles_of(body.workflow);
+    document.bundles.assign(bundles.begin(), bundles.end());
     const auto git = git_of(document);
     if (draft_.manifest.git)
       body.git_info = git;
@@ -531,6 +585,9 @@ void read_documents(deployment_draft& draft, const deployment_manifest& previous
 void judge_deployed_workflow(deployment_draft& draft, std::size_t index,
                              const params::expression_evaluator& language, engine::time_ms now,
                              const params::operator_defaults* default_params) {
+  const auto& document = draft.manifest.documents[index];
+  if (!document.is_of_this_release())
+    return;
   const auto push = std::get<engine::packed_push>(draft.objects[index].definition).unpack();
   if (!push)
     return draft.reject(index, push.error());
@@ -540,7 +597,6 @@ void judge_deployed_workflow(deployment_draft& draft, std::size_t index,
   auto& failure = verdict.invalid ? verdict.invalid : verdict.unfit;
   if (!failure)
     return;
-  const auto& document = draft.manifest.documents[index];
   if (auto size = size_mistake(body, draft.limits.definition_max_bytes))
     failure = bad_request(std::move(*size));
   else if (failure->code == ec::bad_request)

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/api/deployments/consequence.hpp"
+#include "actors/api/deployments/earlier_definitions.hpp"
 #include "actors/api/deployments/manifest.hpp"
 #include "actors/api/deployments/memory_budget.hpp"
 #include "runtime/dsl/project_file.hpp"
@@ -24,6 +25,8 @@ struct deployment_draft {
   const params::expression_evaluator* language = &params::basic_evaluator();
   const engine::shard_reader* rows = nullptr; ///< null without a server
   deployment_manifest manifest{};
+  /// For a rollback or promotion, unless its deployment is so old that it has left no history.
+  std::optional<earlier_definitions> earlier{};
   dsl::project_file project_file{};
   std::vector<engine::project_object> objects{};
   std::map<std::string, std::size_t> templates{}; ///< indexes of objects, by stored name

@@ -2,6 +2,7 @@
 
 #include "actors/api/deployments/source_link.hpp"
 #include "actors/executors/blobs/sha256.hpp"
+#include "actors/node/version.hpp"
 #include "runtime/base/relative_path.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/model/json.hpp"
@@ -89,7 +90,8 @@ result<manifest_document> read_manifest_document(const boost::json::value& value
     return bad_request(where + ".format must be yaml or json");
   return manifest_document{.path = path,
                            .is_json = format == "json",
-                           .text = manifest_string(value, "text")};
+                           .text = manifest_string(value, "text"),
+                           .release = actors::program_version};
 }
 
 /// Attaches the source files, such as the Python file that generated a workflow, to the documents
@@ -136,6 +138,10 @@ bool is_removed_leftover(const manifest_document& document) {
 }
 
 } // namespace
+
+bool manifest_document::is_of_this_release() const {
+  return release == actors::program_version;
+}
 
 result<deployment_manifest> read_manifest(const boost::json::value& body) {
   using boost::json::kind;

@@ -27,6 +27,10 @@ struct manifest_document {
   std::vector<std::string> bundles{};
   bool uses_templates = false;
   std::string deployed_digest{}; ///< that of the workflow's `deployment_mark`
+  std::string release{};         ///< whose defaults its definition has; empty for 0.6.0 and before
+
+  /// Whether reading the text now gives the definition that was deployed.
+  bool is_of_this_release() const;
 
   template <class Self = manifest_document>
   static constexpr auto fields() {
@@ -38,7 +42,7 @@ struct manifest_document {
       field(6, "kind", &Self::kind), field(7, "name", &Self::name),
       field(8, "action", &Self::action), field(9, "is_leftover", &Self::is_leftover),
       field(10, "bundles", &Self::bundles), field(11, "uses_templates", &Self::uses_templates),
-      field(12, "deployed_digest", &Self::deployed_digest));
+      field(12, "deployed_digest", &Self::deployed_digest), field(13, "release", &Self::release));
   }
 };
 

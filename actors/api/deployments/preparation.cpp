@@ -273,10 +273,23 @@ private:
           options_.from_environment,
           fmt::to_string(fmt::join(manifest->environment_specific, ", ")))};
     entry_.from_number = origin->number;
+    if (origin->is_published)
+      draft_.earlier = definitions_of(*origin, *manifest);
     reopen_manifest(*manifest, options_.action);
     if (options_.action == engine::deployment_action::promote && options_.from_number == 0)
       TUTTI_TRY(require_tested_versions(*manifest));
     return manifest;
+  }
+
+  earlier_definitions definitions_of(const engine::deployment& origin,
+                                     const deployment_manifest& manifest) const {
+    const auto target = engine::deployment_target{project_, origin.environment}.full_name();
+    const auto settings = model::decode<model::project>(manifest.environment_settings);
+    return {.rows = &deps_.rows,
+            .deployment = {target, origin.number},
+            .environment = origin.environment.empty() ? "" : target,
+            .had_environment_values = !settings || !settings->params.empty(),
+            .is_promotion = !draft_.is_rollback};
   }
 
   /// Rejects a promotion if a workflow of the environment runs another version than the deployed

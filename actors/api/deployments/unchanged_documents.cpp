@@ -5,10 +5,10 @@
 #include <set>
 
 // Lets a large deployment skip parsing the workflows that have not changed. That is safe only if
-// the same text must give the same result, and that result is still in place. So the project file,
-// the environment and the templates must be unchanged, the workflow must use no template, and
-// its stored version must be the one that the previous deployment wrote. In any doubt, the document
-// is parsed.
+// the same text must give the same result, and that result is still in place. So the release, the
+// project file, the environment and the templates must be unchanged, the workflow must use no
+// template, and its stored version must be the one that the previous deployment wrote. In any
+// doubt, the document is parsed.
 namespace tutti::http {
 
 namespace {
@@ -32,13 +32,14 @@ unchanged_documents::unchanged_documents(const deployment_draft& draft,
     return;
   // A template from outside the project can change what the same text means.
   for (const auto& document : previous.documents)
-    if (!document.deployed_digest.empty() && !document.is_leftover && !document.uses_templates)
+    if (!document.deployed_digest.empty() && !document.is_leftover && !document.uses_templates
+        && document.is_of_this_release())
       by_text_.emplace(document.text, &document);
 }
 
 const manifest_document* unchanged_documents::find(const manifest_document& document) const {
   const auto found = by_text_.find(document.text);
-  if (found == by_text_.end())
+  if (found == by_text_.end() || !document.is_of_this_release())
     return nullptr;
   const auto& before = *found->second;
   if (document.path != before.path || document.is_json != before.is_json
@@ -52,9 +53,7 @@ const manifest_document* unchanged_documents::find(const manifest_document& docu
   const auto& state = **row;
   const auto& mark = state.deployed;
   const std::string owner = state.snapshot.properties.owner.value_or(model::user{}).name;
-  // A version without `pins_runs` may lack today's defaults of a push.
-  const auto is_current = mark && mark->pins_runs && !mark->is_retired
-                          && mark->version == state.latest_version
+  const auto is_current = mark && !mark->is_retired && mark->version == state.latest_version
                           && mark->digest == before.deployed_digest
                           && owner == model::project_owner(draft_.target.full_name());
   return is_current ? &before : nullptr;

@@ -171,6 +171,7 @@ result<std::vector<std::string>> check_template(const model::job_template_defini
 
 result<std::vector<std::string>> link_pushed(model::workflow& definition, std::string_view yaml,
                                              const engine::link_context& context) {
+  engine::add_defaults_beside_templates(definition, context.find);
   if (const auto linked = engine::link_templates(definition, context); !linked)
     return located_template_error(linked.error(), yaml);
   std::vector<std::string> warnings;

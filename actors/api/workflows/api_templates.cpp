@@ -56,6 +56,7 @@ void put_template(const api_deps& deps, template_source read, const request& ask
     const std::string job_type = made.definition->job_type;
     asked.notes->side_effects.emplace_back("job_type", model::json_text(model::value{job_type}));
   }
+  engine::add_defaults_beside_templates(*made.definition, find);
   auto warnings = check_template(*made.definition, has_jobs ? asked.body : std::string_view{},
                                  deps.limits(), *deps.language, find);
   if (!warnings)

@@ -1,11 +1,13 @@
 #include "runtime/engine/definition/environment.hpp"
 
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/params/environment_values.hpp"
 
 #include <boost/json.hpp>
 
+#include <algorithm>
 #include <array>
 
 // Adapts a workflow for an environment when it is pushed. The same file must be safe to run outside
@@ -16,18 +18,64 @@ namespace tutti::engine {
 
 namespace {
 
-/// Hooks that run a job stay, because they may clean up after the steps.
+/// Hooks that run a job do not count, because they may clean up after the steps.
+bool is_notification_hook(const model::step& step) {
+  return step.runs_on
+         && (step.runs_on == model::run_result::late || step.type == model::step_type::http
+             || model::is_mail_hook(step));
+}
+
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
 void remove_notification_hooks(std::vector<model::step>& steps) {
-  std::erase_if(steps, [](const model::step& step) {
-    return step.runs_on
-           && (step.runs_on == model::run_result::late || step.type == model::step_type::http
-               || model::is_mail_hook(step));
-  });
+  std::erase_if(steps, is_notification_hook);
   for (auto& step : steps)
     if (step.steps)
       remove_notification_hooks(*step.steps);
 }
+
+// NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
+void restore_notification_hooks(std::vector<model::step>& steps,
+                                const std::vector<model::step>& written) {
+  for (const auto& step : written) {
+    const auto own = std::ranges::find(steps, step.id, &model::step::id);
+    if (own == steps.end() && is_notification_hook(step))
+      steps.push_back(step);
+    else if (own != steps.end() && own->steps && step.steps)
+      restore_notification_hooks(*own->steps, *step.steps);
+  }
+}
+
+/// Takes the defaults that an environment has replaced from the file.
+struct default_restorer {
+  const std::optional<model::environment_values>& values;
+  bool had_values = false;
+
+  status restore(std::optional<model::param_map>& params,
+                 const std::optional<model::param_map>& written) const {
+    if (!params)
+      return unit{};
+    for (auto& [name, param] : *params) {
+      if (values ? !values->params.contains(name) : !had_values)
+        continue;
+      const auto* own = written ? written->find(name) : nullptr;
+      if (own == nullptr)
+        return bad_request("cannot read the default of the param [" + name
+                           + "] from the stored file; deploy the files again");
+      param = *own;
+    }
+    return unit{};
+  }
+
+  template <class Trigger>
+  status restore_triggers(std::optional<std::vector<Trigger>>& triggers,
+                          const std::optional<std::vector<Trigger>>& written) const {
+    const Trigger absent{};
+    for (std::size_t at = 0; triggers && at < triggers->size(); ++at)
+      TUTTI_TRY(restore((*triggers)[at].params,
+                        (written && at < written->size() ? (*written)[at] : absent).params));
+    return unit{};
+  }
+};
 
 /// Writes the environment's values into the defaults of the workflow and its triggers. Start forms,
 /// keys and restarts read those from the version, without merging anything.
@@ -63,6 +111,20 @@ status adapt_to_environment(const model::project& environment,
   for (auto* disabled : {&properties.time_trigger_disabled, &properties.signal_trigger_disabled})
     *disabled = !environment.triggers || disabled->value_or(false);
   return model::place_in_environment(environment.name, definition, has_template);
+}
+
+status undo_environment(model::workflow& stored, const model::workflow& written, bool had_values) {
+  const auto environment = model::environment_of(stored.id);
+  if (environment.empty())
+    return unit{};
+  model::take_from_environment(environment, stored);
+  restore_notification_hooks(stored.steps, written.steps);
+  const default_restorer defaults{stored.environment, had_values};
+  TUTTI_TRY(defaults.restore(stored.params, written.params));
+  TUTTI_TRY(defaults.restore_triggers(stored.time_triggers, written.time_triggers));
+  TUTTI_TRY(defaults.restore_triggers(stored.signal_triggers, written.signal_triggers));
+  stored.environment.reset();
+  return unit{};
 }
 
 std::optional<model::environment_values> values_for_versions(const model::project& environment) {

@@ -12,6 +12,11 @@ status adapt_to_environment(const model::project& environment,
                             model::workflow_create_request& request,
                             const model::own_template_test& has_template);
 
+/// The reverse, for a stored version of an environment. What the environment has removed or
+/// replaced comes from `written`, the same workflow as it was read from its file. `had_values` says
+/// whether the environment had values for params, which an old version does not list.
+status undo_environment(model::workflow& stored, const model::workflow& written, bool had_values);
+
 /// Nothing if it has no values, or if not all nodes could store them.
 std::optional<model::environment_values> values_for_versions(const model::project& environment);
 

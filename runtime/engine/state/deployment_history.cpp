@@ -118,6 +118,21 @@ result<named_versions> versions_as_of(const row_reader& reader, const workflow_s
   return row ? model::decode<named_versions>(*row) : present;
 }
 
+result<std::int64_t> deployed_version_as_of(const row_reader& reader, const workflow_state& state,
+                                            const deployment_pin& pin) {
+  if (pin.target != deployment_target_of(state))
+    return std::int64_t{0};
+  auto version = TUTTI_TRY(versions_as_of(reader, state, pin)).latest;
+  // Passes over the versions that were pushed outside a deployment.
+  for (; version > 0 && version != state.deployed->version; --version) {
+    const auto row
+      = TUTTI_TRY(reader.get(last_deployment_key(state.workflow_id, pin.target, version)));
+    if (row)
+      break;
+  }
+  return version;
+}
+
 result<std::optional<std::string>> template_row_as_of(const row_reader& reader,
                                                       const std::string& template_key,
                                                       const std::optional<deployment_pin>& pin) {

@@ -54,6 +54,11 @@ deployment_of_run(const row_reader& reader, const workflow_state& state, std::in
 result<named_versions> versions_as_of(const row_reader& reader, const workflow_state& state,
                                       const std::optional<deployment_pin>& pin);
 
+/// The version that the workflow's file had in that deployment. 0 if it had none, or if the
+/// workflow was deleted since.
+result<std::int64_t> deployed_version_as_of(const row_reader& reader, const workflow_state& state,
+                                            const deployment_pin& pin);
+
 result<std::optional<std::string>> template_row_as_of(const row_reader& reader,
                                                       const std::string& template_key,
                                                       const std::optional<deployment_pin>& pin);

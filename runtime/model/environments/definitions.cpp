@@ -21,13 +21,24 @@ namespace {
 struct environment_renamer {
   std::string_view environment;
   own_template_test has_template{};
+  bool removes_prefix = false;
 
-  void rename(std::string& name) const { name = name_in_environment(environment, name); }
+  void rename(std::string& name) const {
+    name = removes_prefix ? without_prefix(name) : name_in_environment(environment, name);
+  }
+
+  /// In a tag, the prefix can follow the kind of the tag.
+  std::string without_prefix(std::string name) const {
+    const auto prefix = environment_prefix(environment);
+    if (const auto at = name.find(prefix); at != std::string::npos)
+      name.erase(at, prefix.size());
+    return name;
+  }
 
   /// Renames a job template only if the environment has its own. All others are shared with
   /// production, which is safe because they hold no credentials.
   void rename_template(std::string& job_type) const {
-    if (has_template && has_template(job_type))
+    if (removes_prefix || (has_template && has_template(job_type)))
       rename(job_type);
   }
 
@@ -69,9 +80,10 @@ struct environment_renamer {
       return;
     for (auto& use : uses) {
       const auto start = use.find(':') + 1;
-      const auto name = use.substr(start);
+      auto name = use.substr(start);
       if (!use.starts_with("step_type:") && use != "connection:*" && !is_identity_token(name))
-        use.replace(start, name.size(), name_in_environment(environment, name));
+        rename(name);
+      use.replace(start, std::string::npos, name);
     }
     auto& settings = std::get<param_map>(definition.params->find("python")->literal->v);
     settings.find("uses")->literal = value{std::move(uses)};
@@ -96,7 +108,8 @@ struct environment_renamer {
           rename(entry.second.secret);
     if (definition.tags)
       for (auto& one : *definition.tags)
-        one.name = tag_in_environment(environment, one.name);
+        one.name = removes_prefix ? without_prefix(one.name)
+                                  : tag_in_environment(environment, one.name);
     if (definition.params)
       rename_in_params(definition.type, *definition.params);
     if (definition.sub_type && definition.type == step_type::template_)
@@ -114,9 +127,33 @@ struct environment_renamer {
     if (!trigger.definitions)
       return;
     ordered_map<signal_trigger_entry> renamed;
-    for (const auto& [name, entry] : *trigger.definitions)
-      renamed.set(name_in_environment(environment, name), entry);
+    for (const auto& [name, entry] : *trigger.definitions) {
+      auto signal = name;
+      rename(signal);
+      renamed.set(std::move(signal), entry);
+    }
     trigger.definitions = std::move(renamed);
+  }
+
+  void rename_below(workflow& definition) const {
+    for (auto& one : definition.steps)
+      rename_in_step(one);
+    if (definition.signal_triggers)
+      for (auto& trigger : *definition.signal_triggers)
+        rename_in_trigger(trigger);
+  }
+
+  void rename_in_template(job_template_definition& definition) const {
+    rename(definition.job_type);
+    if (!definition.inherit_from)
+      return;
+    string_map parents;
+    for (const auto& [name, version] : *definition.inherit_from) {
+      auto parent = name;
+      rename_template(parent);
+      parents.set(std::move(parent), version);
+    }
+    definition.inherit_from = std::move(parents);
   }
 
   // NOLINTNEXTLINE(misc-no-recursion): bounded by the depth limit of documents
@@ -158,29 +195,28 @@ status place_in_environment(std::string_view environment, workflow& definition,
   if (environment.empty())
     return unit{};
   const environment_renamer renamer{environment, has_template};
-  for (auto& one : definition.steps)
-    renamer.rename_in_step(one);
-  if (definition.signal_triggers)
-    for (auto& trigger : *definition.signal_triggers)
-      renamer.rename_in_trigger(trigger);
+  renamer.rename_below(definition);
   return renamer.rename_within(definition.id, id_length_max);
 }
 
 void place_in_environment(std::string_view environment, job_template_definition& definition,
                           const own_template_test& has_template) {
+  if (!environment.empty())
+    environment_renamer{environment, has_template}.rename_in_template(definition);
+}
+
+void take_from_environment(std::string_view environment, workflow& definition) {
   if (environment.empty())
     return;
-  const environment_renamer renamer{environment, has_template};
-  renamer.rename(definition.job_type);
-  if (!definition.inherit_from)
-    return;
-  string_map parents;
-  for (const auto& [name, version] : *definition.inherit_from) {
-    auto parent = name;
-    renamer.rename_template(parent);
-    parents.set(std::move(parent), version);
-  }
-  definition.inherit_from = std::move(parents);
+  const environment_renamer renamer{.environment = environment, .removes_prefix = true};
+  renamer.rename_below(definition);
+  renamer.rename(definition.id);
+}
+
+void take_from_environment(std::string_view environment, job_template_definition& definition) {
+  const environment_renamer renamer{.environment = environment, .removes_prefix = true};
+  if (!environment.empty())
+    renamer.rename_in_template(definition);
 }
 
 status place_in_environment(std::string_view environment, connection& definition) {

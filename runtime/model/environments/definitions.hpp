@@ -27,4 +27,9 @@ status place_in_environment(std::string_view environment, connection& definition
 
 status place_in_environment(std::string_view environment, source& definition);
 
+/// The reverse: gives a stored definition of the environment the names that users write.
+void take_from_environment(std::string_view environment, workflow& definition);
+
+void take_from_environment(std::string_view environment, job_template_definition& definition);
+
 } // namespace tutti::model

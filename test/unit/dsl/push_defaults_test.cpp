@@ -120,7 +120,11 @@ TEST_CASE("a Copy step with a template evolves a table unless either says otherw
     const auto find = [&](std::string_view, std::string_view) {
       return result<std::optional<model::job_template>>{std::optional{copy_template(of_template)}};
     };
+    // Runs and dynamic calls link stored steps, which keep their settings.
+    const auto before = user;
     REQUIRE(engine::link_templates(user, {.find = find}));
+    CHECK((user == before));
+    engine::add_defaults_beside_templates(user, find);
     return setting_in(user, "copy", "evolve");
   };
   const std::string source = "from: {path: /a.csv}";

@@ -172,7 +172,6 @@ public:
         model::unlink_call(step);
       if (step.steps)
         TUTTI_TRY(link_level(*step.steps, frame.inside_loop(step), problems));
-      add_defaults_beside_template(step);
       if (!model::is_unlinked_call(step))
         continue;
       if (!references)
@@ -225,21 +224,25 @@ public:
     return unit{};
   }
 
-private:
   /// A template that is missing or unreadable is reported when the step is checked.
-  void add_defaults_beside_template(model::step& step) const {
-    if (!step.params || !step.params->contains("copy"))
-      return;
-    const auto selector = template_selector(user_, step, nullptr);
-    if (!selector)
-      return;
-    const auto schema = template_of(*selector, nullptr, [this](auto name, auto version) {
-      return find(std::string{name}, std::string{version});
-    });
-    if (schema)
-      model::add_push_defaults(step, *schema ? (*schema)->params : model::param_map{});
+  void add_defaults_beside_templates(std::vector<model::step>& steps) const {
+    for (auto& step : steps) {
+      if (step.steps && !step.job_template)
+        add_defaults_beside_templates(*step.steps);
+      const auto selector = step.params && step.params->contains("copy")
+                              ? template_selector(user_, step, nullptr)
+                              : std::nullopt;
+      if (!selector)
+        continue;
+      const auto schema = template_of(*selector, nullptr, [this](auto name, auto version) {
+        return find(std::string{name}, std::string{version});
+      });
+      if (schema)
+        model::add_push_defaults(step, *schema ? (*schema)->params : model::param_map{});
+    }
   }
 
+private:
   /// An environment's own template hides the shared one.
   result<std::optional<model::job_template>> find(const std::string& name,
                                                   const std::string& version) const {
@@ -416,6 +419,20 @@ void reject_growth_over_limit(const model::workflow& definition, std::int64_t st
 }
 
 } // namespace
+
+void add_defaults_beside_templates(model::workflow& definition, const template_reader& find) {
+  const link_context context{.find = find};
+  template_linker{definition, context}.add_defaults_beside_templates(definition.steps);
+}
+
+void add_defaults_beside_templates(model::job_template_definition& definition,
+                                   const template_reader& find) {
+  if (!definition.steps)
+    return;
+  const auto user = model::as_workflow(definition);
+  const link_context context{.find = find};
+  template_linker{user, context}.add_defaults_beside_templates(*definition.steps);
+}
 
 status link_templates(model::workflow& definition, const link_context& context) {
   std::vector<std::string> problems;

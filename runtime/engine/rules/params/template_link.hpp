@@ -21,6 +21,13 @@ struct link_context {
   std::int64_t steps_max = 0;
 };
 
+/// Adds the defaults of a push that depend on a step's template in Maestro's form. Only a push may
+/// do that, because a stored definition keeps its settings.
+void add_defaults_beside_templates(model::workflow& definition, const template_reader& find);
+
+void add_defaults_beside_templates(model::job_template_definition& definition,
+                                   const template_reader& find);
+
 /// Links all calls, whatever links they had. An error has each problem in its details.
 status link_templates(model::workflow& definition, const link_context& context);
 
