@@ -177,8 +177,8 @@ status node::open(const store_tuner& tune) {
   shards_ = folder->shards;
   const auto* member = *seat ? &**seat : nullptr;
   held_protocol_ = TUTTI_TRY(protocol_to_hold(options_, member, is_new_directory));
-  if (const auto safe = profile_settings(options_); creates_cluster && !safe.empty())
-    TUTTI_TRY(save_initial_settings(options_, safe, "profile"));
+  if (const auto safe = initial_settings(options_, member != nullptr); creates_cluster && !safe.empty())
+    TUTTI_TRY(save_initial_settings(options_, safe, options_.profile == "production" ? "profile" : "default"));
   TUTTI_TRY(adopt_settings(static_cast<std::uint64_t>(folder->node_id), member,
                            std::move(default_params)));
   pod_rules_ = TUTTI_TRY(read_pod_rules(options_));

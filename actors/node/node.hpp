@@ -166,6 +166,8 @@ public:
   /// Whether callers must log in, and steps have only the rights of their owners. Any thread.
   bool login_required() const;
 
+  const node_isolation& isolation() const { return *isolation_; }
+
   const clock_guard& clock() const { return *clock_; }
 
   settings_part& settings() const { return *settings_; }

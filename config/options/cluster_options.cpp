@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <filesystem>
 
 // Derives and validates the addresses of a cluster member: the one that it advertises, and those
 // that it joins. A node removes itself from the `join` list, so all nodes can share one
@@ -59,6 +60,11 @@ status validate_zone(const node_options& options) {
 
 bool is_wildcard(std::string_view host) {
   return host == "0.0.0.0" || host == "::" || host == "*";
+}
+
+bool is_cluster_member(const node_options& options) {
+  std::error_code ignored;
+  return !options.listen.empty() || std::filesystem::exists(options.data + "/cluster", ignored);
 }
 
 std::string advertised_address(const node_options& options) {

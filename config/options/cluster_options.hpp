@@ -14,6 +14,9 @@ struct node_options;
 /// An address to listen on that names no machine.
 bool is_wildcard(std::string_view host);
 
+/// Whether the options or the data directory make the node a member of a cluster.
+bool is_cluster_member(const node_options& options);
+
 /// `HOST:PORT` at which other nodes reach this one.
 std::string advertised_address(const node_options& options);
 

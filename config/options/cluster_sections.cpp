@@ -53,8 +53,8 @@ lines cluster_lines() {
               "'token-file' is missing or the cluster rejects the node.")},
     {scope::machine, init_cluster_option()},
     {scope::node, choice("profile", &self::profile, {"none", "production"},
-                         "'production' gives this node safe defaults, and stores safe settings in "
-                         "a new cluster. See docs/operate/production.md.")},
+                         "'production' requires authentication and limits for steps, and tolerates "
+                         "more failures. See docs/operate/production.md.")},
     {scope::node, hold_upgrade_option()},
     {scope::machine,
      text("zone", &self::zone, 63,
@@ -71,9 +71,10 @@ lines cluster_lines() {
     {scope::machine, text("labels", &self::labels, 2000,
                           "Comma-separated node labels (KEY=VALUE or NAME) that steps can select "
                           "with 'node_labels'.")},
-    {scope::node, boolean("insecure", &self::insecure,
-                          "Disable TLS between nodes. Only for nodes on the same machine. Cannot "
-                          "be changed after the cluster is created.")},
+    {scope::node,
+     boolean("insecure", &self::insecure,
+             "Disable TLS between nodes. Only for nodes of one account on one machine. Cannot "
+             "be changed after the cluster is created.")},
     {scope::node,
      duration("link-silence", &self::link_silence_ms, {200, 100 * second},
               "Time without a message after which another node is considered unreachable.")},

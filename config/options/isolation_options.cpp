@@ -32,11 +32,14 @@ std::vector<scoped_option<node_options>> isolation_lines() {
        "sandbox-hide", &node::sandbox_hide, 10'000,
        "Comma-separated paths to hide from sandboxes, in addition to the server's own files.")},
     {scope::node, bytes<node>("sandbox-memory", &node::sandbox_memory_bytes, {0, 64LL << 40},
-                              "Memory limit per step. 0: unlimited.")},
+                              "Memory limit per step. 0: unlimited. Without the option, the "
+                              "sandboxes of clusters and executors default to 90% of the memory.")},
     {scope::node, integer<node>("sandbox-cpu-percent", &node::sandbox_cpu_percent, {0, 1'000'000},
                                 "CPU limit per step, where 100 is one core. 0: unlimited.")},
-    {scope::node, integer<node>("sandbox-pids", &node::sandbox_pids, {0, 4'000'000},
-                                "Maximum number of processes and threads per step. 0: unlimited.")},
+    {scope::node,
+     integer<node>("sandbox-pids", &node::sandbox_pids, {0, 4'000'000},
+                   "Maximum number of processes and threads per step. 0: unlimited. Without the "
+                   "option, the sandboxes of clusters and executors default to 4096.")},
     {scope::machine, text<node>("sandbox-cgroup", &node::sandbox_cgroup, 4096,
                                 "Directory of a cgroup v2 that has no processes. Steps with limits "
                                 "get child cgroups in it. Empty: detected automatically.")},

@@ -9,9 +9,9 @@
 
 // The table of options whose defaults suit a first try, but not production. Each rule says when the
 // option is unsafe, what the risk is, and either the safe value or advice. `--profile production`
-// applies the safe values, except where the operator has set the option, and `tutti admin doctor`
-// reports what is still unsafe. Both use this table, so the profile cannot choose a value that the
-// doctor objects to.
+// applies the safe values, and every new cluster stores those that are settings, except where the
+// operator has set the option. `tutti admin doctor` reports what is still unsafe. All use this
+// table, so none can choose a value that the doctor objects to.
 namespace tutti::config {
 
 namespace {
@@ -45,7 +45,7 @@ bool lets_pods_wait_forever(const node_options& node) {
 constexpr auto all_safety_rules = std::to_array<safety_rule>({
   {.option = "login",
    .is_unsafe = [](const auto& node) { return !node.is_executor() && !asks_for_login(node); },
-   .risk = "anyone who reaches the API can run code and read secrets",
+   .risk = "every caller of the API, including each step, can run code and read secrets",
    .production_value = "required"},
   {.option = "tls-cert",
    .is_unsafe = serves_plain_http,
@@ -53,7 +53,7 @@ constexpr auto all_safety_rules = std::to_array<safety_rule>({
    .advice = "restart with --tls-cert and --tls-key"},
   {.option = "insecure",
    .is_unsafe = [](const auto& node) { return node.insecure; },
-   .risk = "any local process can connect as a member",
+   .risk = "a local process can take the port of a stopped member, and receive its data",
    .advice = "restore a backup into a cluster without --insecure"},
   {.option = "oidc-required-claims",
    .is_unsafe =
@@ -139,8 +139,8 @@ const option<node_options>& option_of_rule(const safety_rule& rule) {
   return *find_option(node_table(), rule.option);
 }
 
-bool is_set_by_profile(const safety_rule& rule, const node_options& node) {
-  return node.profile == "production" && rule.production_value && !is_given(node, rule.option);
+bool takes_safe_value(const safety_rule& rule, const node_options& node) {
+  return rule.production_value && !is_given(node, rule.option);
 }
 
 } // namespace
@@ -161,16 +161,20 @@ std::string remedy_of(const safety_rule& rule) {
 
 status apply_profile(node_options& options) {
   for (const auto& rule : all_safety_rules)
-    if (is_set_by_profile(rule, options) && rule.is_unsafe(options)
-        && !is_settable(option_of_rule(rule).applies_to))
+    if (options.profile == "production" && takes_safe_value(rule, options)
+        && rule.is_unsafe(options) && !is_settable(option_of_rule(rule).applies_to))
       TUTTI_TRY(option_of_rule(rule).assign(options, rule.production_value));
   return unit{};
 }
 
-std::map<std::string, std::string> profile_settings(const node_options& options) {
+std::map<std::string, std::string> initial_settings(const node_options& options, bool is_cluster) {
+  if (!is_cluster && options.profile != "production")
+    return {};
   std::map<std::string, std::string> settings;
   for (const auto& rule : all_safety_rules)
-    if (is_set_by_profile(rule, options) && is_settable(option_of_rule(rule).applies_to))
+    if (const auto& entry = option_of_rule(rule);
+        takes_safe_value(rule, options) && is_settable(entry.applies_to)
+        && entry.print(node_options{}) != rule.production_value)
       settings.emplace(rule.option, rule.production_value);
   // It leaves a member a minute to restart. A shorter lease is not unsafe, so there is no rule.
   if (options.profile == "production" && !is_given(options, "executor-lease"))

@@ -5,8 +5,8 @@
 #include <map>
 #include <span>
 
-/// The options whose defaults suit a trial, but not production. The profile sets those that have
-/// one safe value, and `tutti admin doctor` reports those that are still unsafe.
+/// The options whose defaults suit a trial, but not production. A new cluster and the profile set
+/// those that have one safe value, and `tutti admin doctor` reports those that are still unsafe.
 namespace tutti::config {
 
 struct safety_rule {
@@ -25,8 +25,9 @@ std::string remedy_of(const safety_rule& rule);
 /// Sets the profile's node options, except those that the operator has set.
 status apply_profile(node_options& options);
 
-/// The settings that the profile stores in a new cluster.
-std::map<std::string, std::string> profile_settings(const node_options& options);
+/// The settings that a new cluster stores, or a new single node with the profile. They are stored
+/// instead of being the options' defaults, so that an upgrade changes no existing cluster.
+std::map<std::string, std::string> initial_settings(const node_options& options, bool is_cluster);
 
 /// Whether the profile lets the replicas of a new cluster follow the number of its members.
 bool profile_scales_replicas(const node_options& options);

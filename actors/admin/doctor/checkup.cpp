@@ -1,6 +1,7 @@
 #include "actors/admin/doctor/checkup.hpp"
 
 #include "actors/executors/files/file_system.hpp"
+#include "actors/executors/process/isolation/node_isolation.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/restore_pause.hpp"
 #include "actors/node/security/credential_part.hpp"
@@ -37,6 +38,9 @@ config::node_options effective_options(actors::node& node) {
   auto options = node.settings().current();
   if (node.login_required())
     options.login = "required";
+  options.sandbox_pids = std::max(options.sandbox_pids, node.isolation().default_limit("pids"));
+  options.sandbox_memory_bytes = std::max(options.sandbox_memory_bytes,
+                                          node.isolation().default_limit("memory") << 20);
   options.secret_key_file = actors::credential_part::secret_key_file(node, options);
   std::error_code ignored;
   if (!std::filesystem::exists(options.secret_key_file, ignored)

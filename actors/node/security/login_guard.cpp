@@ -3,6 +3,7 @@
 #include "actors/node/data_folder.hpp"
 #include "actors/security/authentication/names.hpp"
 #include "actors/transport/peer/durable_file.hpp"
+#include "config/options/cluster_options.hpp"
 #include "runtime/base/log.hpp"
 
 #include <array>
@@ -10,8 +11,9 @@
 
 // Keeps a node from serving without authentication by accident. A file in the data directory
 // records how it has been served. With `login auto`, a directory that once required login keeps
-// requiring it, even if the option is lost, and a new one refuses to listen beyond loopback until
-// the operator chooses. A directory that was already open stays so, with a warning.
+// requiring it, even if the option is lost. Beyond loopback, a member of a cluster requires login,
+// and a single node does not start until the operator chooses. Neither does a member that was open
+// before: its requirement would spread to the whole cluster, whose users have no tokens.
 namespace tutti::actors {
 
 namespace {
@@ -42,10 +44,12 @@ status write_login_history(const std::filesystem::path& data, login_history hist
 
 result<login_history> settle_login(config::node_options& options, bool loopback) {
   const auto history = read_login_history(options.data);
-  if (config::asks_for_login(options)
-      || (options.login == "auto" && history == login_history::required))
+  const auto is_required_by_default = history == login_history::required
+                                      || (!loopback && history != login_history::open
+                                          && config::is_cluster_member(options));
+  if (config::asks_for_login(options) || (options.login == "auto" && is_required_by_default))
     options.login = "required";
-  if (options.login == "auto" && !loopback && history != login_history::open)
+  if (options.login == "auto" && !loopback)
     return error{
       ec::bad_request,
       "http is " + config::print_endpoint(options.http)
@@ -53,7 +57,7 @@ result<login_history> settle_login(config::node_options& options, bool loopback)
           "these (docs/operate/login.md):",
       {"--login required    tokens, created with 'tutti token create'",
        "--oidc-issuer, --tls-client-ca or --trusted-proxies    other authentication methods",
-       "--login none        no authentication, for example behind a proxy"}};
+       "--login none        no authentication, for example behind a proxy; each start needs it"}};
   if (history)
     return *history;
   // Write the file before the store exists. Otherwise the next start would take the directory for

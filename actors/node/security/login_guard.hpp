@@ -15,8 +15,8 @@ enum class login_history : std::uint8_t {
   required,
 };
 
-/// Call it before the node starts. Turns `auto` into `required` where the folder or other options
-/// demand it, and refuses a new folder that would be open beyond loopback without being told so.
+/// Call it before the node starts. Turns `auto` into `required` where the folder, other options
+/// or a cluster beyond loopback demand it. Otherwise, `auto` is rejected beyond loopback.
 result<login_history> settle_login(config::node_options& options, bool loopback);
 
 /// Call it when the API listens: remembers how it is served, and warns of what is unsafe.

@@ -4,6 +4,7 @@
 #include "actors/executors/process/isolation/system_users.hpp"
 #include "actors/executors/process/kernel_files.hpp"
 #include "actors/executors/process/supervisor_process.hpp"
+#include "config/options/cluster_options.hpp"
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/log.hpp"
@@ -127,6 +128,7 @@ node_isolation::open(const config::node_options& options, const std::string& ste
     TUTTI_TRY(done);
   // The job of a pod never has a sandbox, and a cluster's monitoring would report the attempts.
   if (!options.is_pod()) {
+    made.choose_default_limits(options);
     made.probe_sandboxes(step_binary);
     made.probe_podman(step_binary);
   }
@@ -171,9 +173,27 @@ status node_isolation::choose_mode(bool has_login) {
   return unit{};
 }
 
+/// Keeps one step from taking down a machine that is shared. An executor learns only from its
+/// member whether it must isolate all steps.
+void node_isolation::choose_default_limits(const config::node_options& options) {
+  constexpr std::int64_t pids_default = 4096;
+  constexpr std::int64_t memory_percent = 90;
+  const auto applies = options.is_executor() ? options.sandbox != "off"
+                                             : isolates_all_ && config::is_cluster_member(options);
+  if (applies && !config::is_given(options, "sandbox-pids"))
+    default_limits_["pids"] = pids_default;
+  if (applies && !config::is_given(options, "sandbox-memory"))
+    default_limits_["memory"] = (config::memory_of_machine() >> 20) * memory_percent / 100;
+}
+
+std::int64_t node_isolation::default_limit(const std::string& controller) const {
+  const auto found = default_limits_.find(controller);
+  return found == default_limits_.end() ? 0 : found->second;
+}
+
 /// Finds out which sandbox features work, and records the others in `lacking_`. A node that does
 /// not isolate all steps tries only the plain sandbox, and assumes the same result for the network
-/// and the limits. It therefore creates no cgroup until a step asks for one.
+/// and the limits without a default. It therefore creates no cgroup that no step may need.
 void node_isolation::probe_sandboxes(const std::string& step_binary) {
   constexpr std::int64_t trial_limit = 100;
   const auto trial = [&](bool network, std::vector<worker::cgroup_limit> limits) {
@@ -199,9 +219,13 @@ void node_isolation::probe_sandboxes(const std::string& step_binary) {
       continue;
     }
     limit->value = terms.most > 0 ? terms.most : trial_limit;
-    note(terms.feature, thorough ? trial(true, {*limit}) : plain);
+    const auto is_tried = thorough || (plain && default_limits_.contains(terms.controller));
+    note(terms.feature, is_tried ? trial(true, {*limit}) : plain);
     cgroups_[terms.controller] = std::move(*limit);
   }
+  for (const auto& terms : terms_of(options_, {}))
+    if (lacking_.contains(terms.feature))
+      default_limits_.erase(terms.controller);
 }
 
 status node_isolation::retest_sandbox(const std::string& step_binary,
@@ -316,7 +340,8 @@ status node_isolation::add_limits(const model::job_isolation& job,
       return error{ec::forbidden, "it asks for " + std::to_string(terms.requested) + terms.unit
                                     + ", and the option " + terms.option + " of the server allows "
                                     + std::to_string(terms.most)};
-    const auto value = terms.requested > 0 ? terms.requested : terms.most;
+    const auto fallback = terms.most > 0 ? terms.most : default_limit(terms.controller);
+    const auto value = terms.requested > 0 ? terms.requested : fallback;
     if (value == 0)
       continue;
     if (lacking_.contains(terms.feature))

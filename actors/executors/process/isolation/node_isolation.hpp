@@ -36,10 +36,15 @@ public:
   /// for a process.
   status retest_sandbox(const std::string& step_binary, bool cluster_has_login) const;
 
+  /// The limit of a sandbox for which neither the step nor an option sets one, in MB for the
+  /// controller `memory`. 0: none.
+  std::int64_t default_limit(const std::string& controller) const;
+
 private:
   status read_rules();
   /// Derives from the options which features are required, and whether every step gets a sandbox.
   status choose_mode(bool has_login);
+  void choose_default_limits(const config::node_options& options);
   void probe_sandboxes(const std::string& step_binary);
   void probe_podman(const std::string& step_binary);
   /// Fails if a required feature is missing, and logs the other missing ones.
@@ -64,6 +69,8 @@ private:
   std::map<std::string, worker::sandbox_plan> users_;
   /// For each cgroup controller (memory, cpu, pids), where the cgroups of jobs are created.
   std::map<std::string, worker::cgroup_limit> cgroups_;
+  /// By controller. Unlike the options, they are no maximum, and apply only where cgroups work.
+  std::map<std::string, std::int64_t> default_limits_;
   host_view view_;
   std::string podman_;
   std::vector<std::string> podman_env_;
