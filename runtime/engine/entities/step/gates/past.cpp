@@ -20,6 +20,14 @@ namespace {
 /// can no longer get a slot.
 constexpr std::int64_t past_check_pause_min_ms = 200;
 constexpr std::int64_t past_check_pause_max_ms = 10'000;
+/// A repair may take days. The workflow wakes the step as soon as an earlier key gets a run.
+constexpr std::int64_t repair_check_pause_max_ms = 900'000;
+
+std::int64_t past_check_pause_ms(const past_step_checked& response, std::int64_t waited_ms) {
+  return std::clamp(waited_ms / 10,
+                    response.is_watched ? past_check_pause_max_ms : past_check_pause_min_ms,
+                    response.failure.empty() ? past_check_pause_max_ms : repair_check_pause_max_ms);
+}
 
 } // namespace
 
@@ -83,10 +91,7 @@ bool past_gate::on(const past_step_checked& response) {
     state.awaited_instance = response.instance_id;
     attempt_.wait_for(wait_kind::past, std::move(obstacle));
   }
-  const auto waited = ctx_.now - state.wait->since;
-  attempt_.wake_after(response.is_watched ? past_check_pause_max_ms
-                                          : std::clamp(waited / 10, past_check_pause_min_ms,
-                                                       past_check_pause_max_ms));
+  attempt_.wake_after(past_check_pause_ms(response, ctx_.now - state.wait->since));
   attempt_.rest();
   return false;
 }

@@ -161,6 +161,9 @@ status past_dependencies::check_past_keys(const check_past_step& request, key_re
   const auto is_early = TUTTI_TRY(has_uncreated_past(own));
   auto missing = TUTTI_TRY(missing_past_text(own, version));
   if (is_early || (!missing.empty() && !request.past_steps)) {
+    // The run of a missing time wakes the waiters of the key before it.
+    if (auto* previous = is_early ? nullptr : records_.previous_in_chain(own))
+      add_past_waiter(*previous, request);
     send(step, past_step_checked{.step_uuid = request.step_uuid,
                                  .failure = is_early ? std::string{} : std::move(missing)});
     return unit{};

@@ -83,6 +83,7 @@ time_ms key_upkeep::key_expiry_after(const key_record& record, time_ms time) con
 
 status key_upkeep::save() {
   keys_.follow_runs(run_age::current);
+  TUTTI_TRY(announce_repairs());
   for (auto& [key, entry] : records_.entries()) {
     if (entry.current == entry.stored)
       continue;
@@ -101,6 +102,34 @@ status key_upkeep::save() {
   if (records_.failure())
     return *records_.failure();
   records_.save(out_.rows);
+  return unit{};
+}
+
+/// A new run of an earlier key may be the repair that the steps of running keys wait for, or may
+/// need their slot. Such a step waits in the record before its own, or before the new one.
+status key_upkeep::announce_repairs() {
+  std::vector<const key_record*> started;
+  for (const auto& [key, entry] : records_.entries())
+    if (entry.current && entry.current->past_position != 0
+        && entry.current->active_count > (entry.stored ? entry.stored->active_count : 0))
+      started.push_back(&*entry.current);
+  if (started.empty())
+    return unit{};
+  const auto wake_before = [&](const key_record& record) {
+    if (auto* previous = records_.previous_in_chain(record))
+      for (auto& waiter : std::exchange(previous->waiters, {}))
+        send(workflow_entity(state_.workflow_id), std::move(waiter));
+  };
+  for (const auto& run : mem_.running) {
+    const auto summary = TUTTI_TRY(runs_.summary_of(run));
+    const auto* later = summary ? records_.find(past_key_of(*summary)) : nullptr;
+    for (const auto* earlier : started)
+      if (later && later->key.series == earlier->key.series
+          && later->past_position > earlier->past_position) {
+        wake_before(*later);
+        wake_before(*earlier);
+      }
+  }
   return unit{};
 }
 

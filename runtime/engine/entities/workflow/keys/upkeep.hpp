@@ -32,6 +32,7 @@ public:
 
 private:
   time_ms key_expiry_after(const key_record& record, time_ms time) const;
+  status announce_repairs();
   void continue_key(key_record& record, const std::optional<key_record>& before);
   void index_key(const std::string& key, const key_ledger::entry& entry);
   void plan_key_time(time_ms time, const std::string& key);
