@@ -18,7 +18,7 @@ constexpr std::int64_t clock_round_trip_max_ms = 1000;
 constexpr std::int64_t clock_save_interval_ms = 600'000;
 /// Less than anybody notices of a timer.
 constexpr std::int64_t timer_error_max_ms = 250;
-/// A poll is a survey, which members of 0.5.0 respond to. Other surveys have lower numbers.
+/// A poll is sent as a survey. Other surveys have lower numbers.
 constexpr std::uint64_t clock_poll_number_min = std::uint64_t{1} << 62U;
 
 void log_clock_status(const cluster::clock_status& before, const cluster::clock_status& after,

@@ -212,7 +212,7 @@ struct shard_seen {
 /// Whoever leads shard 0 wants to know which shards the receiver leads.
 struct survey_wanted {
   std::uint64_t number = 0;
-  bool only_clock = false; ///< a poll of `clock_guard`; members of 0.5.0 respond as to any survey
+  bool only_clock = false; ///< a poll of `clock_guard`
 
   template <class self = survey_wanted>
   static constexpr auto fields() {

@@ -127,8 +127,7 @@ public:
       hub_({std::bind_front(&listening_port::on_up, this),
             std::bind_front(&listening_port::on_frame, this),
             std::bind_front(&listening_port::on_down, this),
-            std::bind_front(&listening_port::on_join, this)},
-           deps_.executors ? link::executor_keepalive : link::keepalive{}) {}
+            std::bind_front(&listening_port::on_join, this)}) {}
 
   listening_port(const listening_port&) = delete;
   listening_port& operator=(const listening_port&) = delete;

@@ -20,7 +20,7 @@ namespace tutti::actors {
 namespace {
 
 /// Steps stall until the executor has left a silent member. The limit must exceed the interval of
-/// `link::executor_keepalive`, at which a member responds while it receives a long frame.
+/// `link::keepalive`, at which a member responds while it receives a long frame.
 constexpr link::keepalive member_keepalive{std::chrono::seconds{2}, std::chrono::seconds{5}};
 constexpr std::chrono::milliseconds member_search_backoff_max{20'000};
 constexpr std::chrono::milliseconds reconnect_backoff_min{50};

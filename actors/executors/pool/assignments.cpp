@@ -216,7 +216,8 @@ void executor_pool::review(assignment& job) {
   const auto* known = found == routes_.end() ? nullptr : &found->second;
   if (known)
     job.since_ms = known->heard_ms;
-  // An executor of release 0.4.0 uses the granted lease, even if the job has a shorter one.
+  // The option may have changed since the job recorded its lease. The executor renews by the new
+  // one.
   const auto lease_ms = std::max(job.order->job.lease_ms, deps_.lease_ms);
   if (now_ms_ - std::max(job.since_ms, listening_since_ms_) > lease_ms)
     return report_lost(job, fmt::format("The executor [{}] was unreachable for {} s",

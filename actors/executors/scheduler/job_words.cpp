@@ -151,11 +151,8 @@ engine::job_update to_update(const std::string& step_uuid, const worker::job_eve
   if (r.log_unwritten_bytes > 0)
     news.files.warnings.push_back("The log is incomplete: " + std::to_string(r.log_unwritten_bytes)
                                   + " bytes were lost because the node's disk was full or failing");
-  if (!r.outputs_error.empty() && news.exit_code == 0 && news.signal == 0) {
-    // A job whose outputs cannot be read has failed its contract: a user error.
-    news.exit_code = 1;
+  if (!r.outputs_error.empty() && news.exit_code == 0 && news.signal == 0)
     news.outputs_error = r.outputs_error;
-  }
   return news;
 }
 

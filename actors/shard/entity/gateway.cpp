@@ -20,7 +20,7 @@ namespace {
 
 constexpr auto leader_retry_pause = std::chrono::milliseconds{20};
 
-/// Nodes of older versions send no reason, and recognize a full disk by this prefix.
+/// A replica that has stepped down for a full disk sends only the message, without a reason.
 constexpr std::string_view disk_full_prefix = "disk full";
 
 // A number of a client: the node (16 bits), the life of its process (24 bits), and a count. A

@@ -20,10 +20,6 @@ struct keepalive {
   std::chrono::milliseconds silence_max{5'000};
 };
 
-/// The timing on a member's side of the link to an executor. It is slower, because executors of
-/// release 0.3.0 ping only this often.
-inline constexpr keepalive executor_keepalive{std::chrono::seconds{3}, std::chrono::seconds{9}};
-
 /// Links between services and nodes, for either side: a node listens, a service dials. Frames go
 /// both ways on one connection. It has a thread of its own; any thread may call it.
 class service_hub {

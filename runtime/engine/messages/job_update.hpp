@@ -43,8 +43,7 @@ struct job_update {
   std::int32_t signal = 0;
   std::string outputs_json;
   std::string message;
-  /// Why the outputs of a successful process cannot be used. The exit code is then reported as 1,
-  /// since nodes of older versions do not know this field.
+  /// Why the outputs of a successful process cannot be used. Release 0.6.0 adds the exit code 1.
   std::string outputs_error;
   /// When the process started; 0 if that is not known. A quick process reports only its end.
   std::int64_t start_time = 0;
@@ -75,7 +74,7 @@ struct job_update {
   /// With `started`: the process runs a dynamic workflow, and needs no slot while it waits for its
   /// calls.
   bool is_parked = false;
-  /// The kernel has killed one of its processes. For older members, `signal` is then SIGKILL.
+  /// The kernel has killed one of its processes. `signal` is then SIGKILL.
   bool out_of_memory = false;
   bool is_lease_expired = false; ///< with `lost`
 

@@ -4,12 +4,12 @@
 
 using namespace tutti;
 
-TEST_CASE("outputs that cannot be used fail a job that ended well, also for older nodes") {
+TEST_CASE("outputs that cannot be used are reported only for a job that ended well") {
   worker::job_result result;
   result.outputs_error = "not JSON";
   auto told = actors::to_update("a", worker::job_ended{result}, 5);
   CHECK(told.outputs_error == "not JSON");
-  CHECK(told.exit_code == 1);
+  CHECK(told.exit_code == 0);
   result.exit_code = 3;
   told = actors::to_update("a", worker::job_ended{result}, 5);
   CHECK(told.outputs_error.empty());

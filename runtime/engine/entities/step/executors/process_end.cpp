@@ -26,9 +26,10 @@ bool ended_in_time(const job_update& x, std::int64_t timeout_ms) {
 /// Whether the work that the job started in another system has finished, so that no retry may
 /// resume it. A job that has failed leaves it open, unless its outputs were what failed.
 bool closes_external_work(const job_update& update, outcome_kind kind) {
-  if (update.exit_code != 0 || update.signal != 0)
-    return !update.outputs_error.empty();
-  return kind == outcome_kind::succeeded || kind == outcome_kind::skipped;
+  if (!update.outputs_error.empty())
+    return true;
+  return update.exit_code == 0 && update.signal == 0
+         && (kind == outcome_kind::succeeded || kind == outcome_kind::skipped);
 }
 
 } // namespace
@@ -68,7 +69,7 @@ void process_executor::finish_job(const job_update& x) {
   const auto ending = ending_of(x, requested);
   const auto verdict = mem_.state.ending ? attempt_verdict{} : judge_attempt(ending);
   // The files of a step are those of its last call.
-  if (x.exit_code != 0 || requested != outcome_kind::rescheduled)
+  if (x.exit_code != 0 || !x.outputs_error.empty() || requested != outcome_kind::rescheduled)
     record_files(x.files, verdict);
   if (mem_.state.ending)
     return attempt_.end_as_asked();
