@@ -130,7 +130,7 @@ public:
     if (auto ok = open_executor_port(api); !ok)
       return ok;
     auto listening = http::server::start(
-      server, on_request_threads(login_.in_front_of(api), *requests_, node_->cluster() != nullptr));
+      server, login_.guard_port(on_request_threads(login_.in_front_of(api), *requests_, node_->cluster() != nullptr), node_->credentials()->account_secret()));
     if (!listening)
       return listening.error();
     server_ = std::move(*listening);
@@ -408,7 +408,7 @@ private:
 
   /// Whether the server is set up for others than the account that runs it.
   bool is_shared() const {
-    return node_->login_required() || node_->cluster() != nullptr || !login_.is_on_loopback()
+    return !login_.is_private() || node_->cluster() != nullptr
            || !options_.executor_listen.empty() || !options_.service_listen.empty()
            || !options_.public_url.empty() || !options_.http_allowed_hosts.empty();
   }

@@ -25,7 +25,7 @@ struct peer_facts {
   /// An IP address, or `local` for a Unix socket.
   std::string address{};
   bool tls = false;
-  /// Of the process at the other end of a Unix socket.
+  /// Of the client on a Unix socket, or on loopback with `server_options::identifies_accounts`.
   std::optional<std::uint32_t> uid{};
   /// Common name, organizations and end (ms since the epoch) of a verified client certificate.
   std::string certificate_user{};
@@ -84,6 +84,8 @@ struct request {
   std::shared_ptr<audit_notes> notes{};
   /// What links to this server start with. It is never part of `path`.
   std::string path_prefix{};
+  /// From the start of the path, of which it is no part afterward. See account_key.hpp.
+  std::string account_key{};
 };
 
 /// Which limit of the server a request counts against.

@@ -1,5 +1,6 @@
 #include "actors/http/request_parser.hpp"
 
+#include "actors/executors/scheduler/account_key.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/http/target.hpp"
 #include "actors/http/utf8.hpp"
@@ -54,6 +55,7 @@ private:
                        int version, error_code&) override {
     message.method = plain(method);
     target = plain(path);
+    take_account_key();
     remove_path_prefix();
     is_http_1_0 = version == 10;
   }
@@ -113,6 +115,16 @@ private:
           message.range = header_text(plain(value));
         else if (beast::iequals(name_text, "last-event-id"))
           message.last_event_id = header_text(plain(value));
+    }
+  }
+
+  void take_account_key() {
+    if (!target.starts_with(actors::account_key_path))
+      return;
+    const auto start = actors::account_key_path.size();
+    if (const auto end = target.find('/', start); end != std::string::npos) {
+      message.account_key = target.substr(start, end - start);
+      target.erase(0, end);
     }
   }
 

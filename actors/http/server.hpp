@@ -84,6 +84,8 @@ struct server_options {
   std::uint16_t port = 8080;
   /// If set, the server listens on this Unix socket instead, which only its own user may open.
   std::string unix_socket{};
+  /// Whether to look up `peer_facts::uid` for TCP connections, once for each.
+  bool identifies_accounts = false;
   /// PEM files, read again when they change. With the first two the server speaks TLS only; with
   /// the third it asks clients for certificates of these authorities.
   std::string tls_cert{};

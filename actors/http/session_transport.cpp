@@ -1,5 +1,6 @@
 #include "actors/http/errors.hpp"
 #include "actors/http/session.hpp"
+#include "actors/transport/peer/local_account.hpp"
 
 #include <boost/asio/buffer.hpp>
 
@@ -25,6 +26,8 @@ void session::meet_peer() {
   boost::system::error_code failure;
   if (const auto from = socket_.remote_endpoint(failure); !failure)
     peer_.address = from.address().to_string();
+  if (host_.options->identifies_accounts)
+    peer_.uid = link::loopback_peer_uid(socket_.native_handle());
   if (host_.certificates)
     tls_ = std::make_unique<net::tls_channel>(host_.certificates->current().get());
 }

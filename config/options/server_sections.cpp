@@ -72,10 +72,12 @@ lines server_lines() {
 lines login_lines() {
   return {
     {scope::node,
-     choice<self>("login", &self::login, {"auto", "required", "none"},
-                  "Authentication mode. 'required': callers must log in. 'none': anyone who can "
-                  "reach the API has full access. 'auto': required if an authentication method is "
-                  "configured or authentication was enabled before. See docs/operate/login.md.")},
+     choice<self>(
+       "login", &self::login, {"auto", "required", "none"},
+       "Authentication mode. 'required': callers must log in. 'none': anyone who can "
+       "reach the API has full access. 'auto': required if an authentication method is "
+       "configured, authentication was enabled before, or a cluster serves other machines. "
+       "Otherwise, only this account and root have access. See docs/operate/login.md.")},
     {scope::flag_only,
      text<self>("speak-for-others", &self::speak_for_others, 10'000,
                 "Comma-separated users who may name another user in the 'user' header.")},

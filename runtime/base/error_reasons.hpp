@@ -10,6 +10,7 @@ namespace tutti::error_reason {
 inline constexpr std::string_view bad_request = "bad_request";
 inline constexpr std::string_view not_authenticated = "not_authenticated";
 inline constexpr std::string_view permission_denied = "permission_denied";
+inline constexpr std::string_view server_private = "server_private";
 inline constexpr std::string_view not_found = "not_found";
 inline constexpr std::string_view method_not_allowed = "method_not_allowed";
 inline constexpr std::string_view request_timeout = "request_timeout";

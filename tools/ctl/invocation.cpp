@@ -1,5 +1,6 @@
 #include "tools/ctl/invocation.hpp"
 
+#include "runtime/base/error_reasons.hpp"
 #include "runtime/base/text.hpp"
 #include "tools/ctl/api/reason_messages.hpp"
 
@@ -16,7 +17,7 @@ std::string next_after_error(const error& why, std::string_view suggested) {
   if (why.code == ec::unauthorized)
     return "tutti login; see tutti help login";
   if (why.code == ec::forbidden)
-    return "tutti whoami";
+    return why.reason == error_reason::server_private ? "" : "tutti whoami";
   const auto next = next_for_reason(why);
   return next.empty() ? std::string{suggested} : next;
 }

@@ -30,7 +30,7 @@ status fill_snapshot(const storage::node_store& store, const fs::path& data, con
   TUTTI_TRY(
     blobs::link_objects(actors::default_blob_directory(data), actors::default_blob_directory(to)));
   for (const auto* name : {"format", "cluster", "login", "settings", "clock", "secret.key",
-                           "step-token.key", "identity.key"}) {
+                           "step-token.key", "identity.key", "account.key"}) {
     if (std::error_code why; !fs::exists(data / name, why) && !why)
       continue;
     std::ostringstream bytes;

@@ -1,5 +1,7 @@
 #include "actors/executors/agent/delivered_credentials.hpp"
 
+#include "actors/executors/scheduler/account_key.hpp"
+
 // An executor cannot look up secrets, so its member sends them with each job. They are held here in
 // memory until the runner asks for them, once. The member's address for the API may be a loopback
 // address, which means nothing on the executor, so `TUTTI_SERVER` is replaced by one that the step
@@ -38,8 +40,9 @@ void delivered_credentials::add(const std::string& step_uuid,
     for (const auto& [name, value] : variables)
       if (name == "TUTTI_SERVER")
         out.emplace_back(name, own_url.empty() ? reachable_server_url(value, member) : own_url);
-      // The TLS name is that of the member's certificate, so it is dropped if the URL is replaced.
-      else if (name != "TUTTI_TLS_SERVER_NAME" || own_url.empty())
+      // The TLS name and the account secret belong to the member's URL, and are dropped with it.
+      else if (own_url.empty()
+               || (name != "TUTTI_TLS_SERVER_NAME" && name != account_secret_variable))
         out.emplace_back(name, value);
     return out;
   };

@@ -1,6 +1,9 @@
 #include "actors/executors/scheduler/credential_runner.hpp"
 
+#include "actors/executors/scheduler/account_key.hpp"
 #include "runtime/base/failure_reasons.hpp"
+
+#include <unistd.h>
 
 // Wraps the job runner, and delays the launch of a job until its sandbox is planned and its secrets
 // are resolved. Both may wait for other nodes or a directory service, so they happen off the
@@ -9,6 +12,18 @@
 // start after other nodes have given it up.
 namespace tutti::actors {
 
+namespace {
+
+/// @pre the sandbox of `spec` is set
+void prepend_default_variables(worker::job_spec& spec, engine::default_environment defaults) {
+  const auto switches_account = spec.sandbox && spec.sandbox->uid >= 0;
+  apply_account_secret(defaults, switches_account ? static_cast<std::uint32_t>(spec.sandbox->uid)
+                                                  : ::geteuid());
+  spec.env.insert(spec.env.begin(), defaults.begin(), defaults.end());
+}
+
+} // namespace
+
 status credential_runner::launch_for(const engine::entity_id& step,
                                      const engine::credential_order& order,
                                      const model::job_isolation& isolation, worker::job_spec spec) {
@@ -16,9 +31,9 @@ status credential_runner::launch_for(const engine::entity_id& step,
   const auto plans_aside = sandboxes_.may_wait(isolation);
   engine::credential_request request{
     .step = step, .step_uuid = spec.step_uuid, .order = order, .is_local = true};
-  if (const auto defaults = plans_aside ? std::nullopt : defaults_without_lookup(request)) {
-    spec.env.insert(spec.env.begin(), defaults->begin(), defaults->end());
+  if (auto defaults = plans_aside ? std::nullopt : defaults_without_lookup(request)) {
     spec.sandbox = TUTTI_TRY(sandboxes_.plan(isolation));
+    prepend_default_variables(spec, std::move(*defaults));
     return launch(std::move(spec));
   }
   const auto uuid = spec.step_uuid;
@@ -117,7 +132,7 @@ status credential_runner::begin(waiting_job job, sandbox planned, engine::creden
     lease_ms -= waited_ms;
   }
   job.spec.sandbox = std::move(planned);
-  job.spec.env.insert(job.spec.env.begin(), with.defaults.begin(), with.defaults.end());
+  prepend_default_variables(job.spec, std::move(with.defaults));
   job.spec.secrets = {std::move(with.variables), std::move(with.files), std::move(with.masked),
                       std::move(with.masked_names)};
   return inner_->launch(std::move(job.spec));

@@ -2,12 +2,14 @@
 
 #include "actors/api/api.hpp"
 #include "actors/api/security/audit_hook.hpp"
+#include "actors/executors/scheduler/account_key.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/node_reads.hpp"
 #include "actors/node/settings/settings_part.hpp"
 #include "actors/security/audit/audit_log.hpp"
 #include "actors/security/authentication/oidc_issuer.hpp"
+#include "actors/security/authentication/private_server.hpp"
 #include "actors/security/authorization/checks.hpp"
 #include "actors/security/connections/connection_store.hpp"
 #include "actors/security/identity/identity_issuer.hpp"
@@ -27,6 +29,7 @@
 #include <boost/json.hpp>
 
 #include <sys/utsname.h>
+#include <unistd.h>
 
 #include <cstdlib>
 #include <deque>
@@ -87,6 +90,13 @@ step_token_deps step_token_deps_of(const node& of, const config::node_options& o
           of.cluster() != nullptr,
           options.data + "/step-token.key",
           options.step_token_lifetime_ms};
+}
+
+/// The steps of a private server can have another account only if it is root, or has executors.
+std::string account_secret_of(const config::node_options& options) {
+  const auto is_needed = options.serves_api && options.login == "auto"
+                         && (::geteuid() == 0 || !options.executor_listen.empty());
+  return is_needed ? auth::load_account_secret(options.data + "/account.key") : std::string{};
 }
 
 status check_identity_issuer(const config::node_options& options) {
@@ -183,6 +193,7 @@ credential_part::credential_part(node& of, config::node_options options,
   : node_(of),
     options_(std::move(options)),
     server_(options_),
+    account_secret_(account_secret_of(options_)),
     secrets_(std::move(secrets)),
     tokens_(std::make_shared<step_tokens>(step_token_deps_of(of, options_))),
     identity_(identity_issuer_of(of, options_)),
@@ -286,6 +297,8 @@ credential_part::environment_of(const engine::credential_request& request) const
   const auto scope = engine::blob_scope_of(request.order, request.step);
   if (node_.login_required())
     variables.clear();
+  else if (request.is_local && !account_secret_.empty() && options_.step_server.empty())
+    add_account_secret(variables, account_secret_);
   variables.emplace_back("TUTTI_BLOB_SCOPE",
                          scope.workflow_id + "/" + std::to_string(scope.instance_id));
   variables.emplace_back("TUTTI_JOB", engine::job_name(request.step));

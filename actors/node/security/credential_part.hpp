@@ -61,6 +61,9 @@ public:
 
   const audit_log& audit() const { return *audit_; }
 
+  /// For the account keys of steps. Empty if no step can need one.
+  const std::string& account_secret() const { return account_secret_; }
+
   /// Tells where the API listens. Jobs with a token wait for it.
   void set_port(std::uint16_t port);
 
@@ -98,6 +101,7 @@ private:
   node& node_;
   config::node_options options_;
   mutable step_server server_;
+  std::string account_secret_;
   std::shared_ptr<secret_store> secrets_;
   std::shared_ptr<step_tokens> tokens_;
   std::shared_ptr<identity_issuer> identity_; ///< may be null

@@ -3,6 +3,7 @@
 #include "actors/api/airflow/routes.hpp"
 #include "actors/api/security/routes.hpp"
 #include "actors/node/proxy_settings.hpp"
+#include "actors/security/authentication/private_server.hpp"
 #include "actors/security/secrets/step_tokens.hpp"
 #include "actors/transport/sockets/tls_certificates.hpp"
 #include "runtime/base/log.hpp"
@@ -63,6 +64,7 @@ void login_part::wire_up(http::server_options& server) const {
   server.tls_key = options.tls_key;
   server.tls_client_ca = options.tls_client_ca;
   server.kept_headers = gate_->headers();
+  server.identifies_accounts = is_private();
 }
 
 http::handler login_part::in_front_of(http::handler api) const {
@@ -70,6 +72,17 @@ http::handler login_part::in_front_of(http::handler api) const {
     http::airflow::adopt_password(req);
     next(std::move(req), std::move(respond));
   };
+}
+
+http::handler login_part::guard_port(http::handler api, const std::string& account_secret) const {
+  if (!is_private())
+    return api;
+  return auth::only_for_own_account(std::move(api), account_secret,
+                                    [door = gate_] { return door->login_required(); });
+}
+
+bool login_part::is_private() const {
+  return gate_->options().login != "none" && !gate_->login_required();
 }
 
 status login_part::record(config::node_options options) const {

@@ -27,12 +27,16 @@ public:
 
   http::handler in_front_of(http::handler api) const;
 
+  /// For the HTTP port: denies other accounts if the server is private.
+  http::handler guard_port(http::handler api, const std::string& account_secret) const;
+
   /// When the API listens.
   status record(config::node_options options) const;
 
   void stop();
 
-  bool is_on_loopback() const { return loopback_; }
+  /// Whether the server has no authentication, and serves only its own account and root.
+  bool is_private() const;
 
 private:
   bool loopback_ = false;

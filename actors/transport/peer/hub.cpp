@@ -1,6 +1,7 @@
 #include "actors/transport/peer/hub.hpp"
 
 #include "actors/transport/peer/address.hpp"
+#include "actors/transport/peer/local_account.hpp"
 #include "actors/transport/peer/session.hpp"
 #include "actors/transport/peer/tls.hpp"
 #include "runtime/base/log.hpp"
@@ -264,6 +265,14 @@ void hub::impl::accept() {
 void hub::impl::on_accept(tcp::socket socket) {
   if (accepted_.size() >= options_.connections_max)
     return;
+  // Without certificates, only the account shows that the peer may be a member.
+  if (!options_.identity)
+    if (const auto uid = loopback_peer_uid(socket.native_handle()); !is_own_account_or_root(uid)) {
+      if (uid)
+        log::warning("link-denied", {{"uid", std::to_string(*uid)},
+                                     {"why", "with --insecure, all nodes must run as one account"}});
+      return;
+    }
   auto self = options_.self;
   for (const auto& [node, x] : peers_)
     if (x.out && x.out->ready())
