@@ -4,7 +4,6 @@
 #include "runtime/base/md5.hpp"
 #include "tools/ctl/api/start_run.hpp"
 #include "tools/ctl/child_process.hpp"
-#include "tools/ctl/dev/in_place.hpp"
 #include "tools/ctl/python_export.hpp"
 
 #include <cstdlib>
@@ -110,8 +109,7 @@ result<dev_python> python_with_sdk(const invocation& call, std::string interpret
 
 result<dev_python> prepare_dev_python(const invocation& call, const std::filesystem::path& root,
                                       const std::filesystem::path& directory) {
-  if (in_place_directory(call).empty())
-    sync_uv_project(call, root);
+  sync_uv_project(call, root);
   dev_python python{python_interpreter(call.around, directory / "file")};
   // YAML workflows need no interpreter.
   const auto found = probe_interpreter(python.interpreter);
