@@ -194,7 +194,7 @@ exit_code run_command_line(const command& top, const std::vector<std::string>& t
   const auto& target = selected->subcommand ? *selected->subcommand : top;
   const auto name = qualified_name(top, selected->subcommand);
   if (auto ok = check_arguments(target, selected->given); !ok)
-    return report_usage(around.err, name, ok.error().message);
+    return report_usage(around.err, name, ok.error().message + workflow_name_hint(top, *selected));
   if (top.name == "login" && !selected->given.words.empty())
     selected->given.flags["server"] = selected->given.words;
   auto call = invocation_of(std::move(selected->given), around);

@@ -72,14 +72,23 @@ result<selection> select_beside_arguments(const command& top,
   const auto line = split_command(accepted_flags(top, nullptr, true), texts);
   const auto is_escaped = std::ranges::find(texts, "--") < std::ranges::find(texts, line.verb);
   selection selected{.subcommand = is_escaped ? nullptr : find_command(top.subcommands, line.verb)};
-  selected.given
-    = TUTTI_TRY(selected.subcommand
+  auto parsed = selected.subcommand
                   ? parse_arguments(accepted_flags(*selected.subcommand, nullptr, false), line.rest)
-                  : parse_arguments(accepted_flags(top, nullptr, false), texts));
+                  : parse_arguments(accepted_flags(top, nullptr, false), texts);
+  if (!parsed)
+    return bad_request(parsed.error().message + workflow_name_hint(top, selected));
+  selected.given = std::move(*parsed);
   return selected;
 }
 
 } // namespace
+
+std::string workflow_name_hint(const command& top, const selection& selected) {
+  if (top.arguments.max == 0 || !selected.subcommand || !selected.given.words.empty())
+    return {};
+  return "; for a workflow of that name, write: tutti " + std::string{top.name} + " -- "
+         + std::string{selected.subcommand->name};
+}
 
 const command* select_related(const command& top, const std::vector<std::string>& texts) {
   // The argument of a command such as `stop` is never the name of another command.

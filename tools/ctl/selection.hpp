@@ -21,4 +21,7 @@ result<selection> select_command(const command& top, const std::vector<std::stri
 /// The related command that `texts` start with, such as `cluster` after `admin`, or null.
 const command* select_related(const command& top, const std::vector<std::string>& texts);
 
+/// The end of a usage error for a subcommand whose name may have meant a workflow. May be empty.
+std::string workflow_name_hint(const command& top, const selection& selected);
+
 } // namespace tutti::ctl
