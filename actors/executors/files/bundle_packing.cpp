@@ -102,6 +102,10 @@ private:
   static status read_rules(ignore_rules& rules, const fs::path& directory, const char* name) {
     constexpr std::size_t rules_max_bytes = 1 << 20;
     const auto text = read_small_file(directory / name, rules_max_bytes);
+    // PowerShell writes UTF-16. No rule would match, so the files that it lists would be uploaded.
+    if (text && std::string_view{name} == ".tuttiignore" && text->find('\0') != std::string::npos)
+      return bad_request("cannot read " + (directory / name).string()
+                         + ": it is not UTF-8 text; save it as UTF-8");
     if (text)
       rules.add(*text, directory / "");
     return text || text.error().code == ec::not_found ? status{unit{}} : text.error();
