@@ -146,6 +146,48 @@ TEST_CASE("a deployment of more workflows than one batch has creates one version
   CHECK(w.prepare(files).planned.batches.size() == 2);
 }
 
+TEST_CASE("each deployment has its version of a workflow, whatever was pushed in between") {
+  deployment_world w;
+  w.deploy({file("p.other")});
+  w.deploy({file("p.a")});
+  auto single = std::get<packed_push>(file("p.a", "params: {n: 2}").definition).unpack().value();
+  single.deployed.reset();
+  REQUIRE(w.ask(workflow_entity("p.a"), single));
+  w.deploy({file("p.a", "params: {n: 3}")});
+  w.deploy({file("p.a", "params: {n: 3}")});
+  const auto version_in = [&](std::int64_t number) {
+    return deployed_version_as_of(w.reader().of(workflow_entity("p.a")), w.stored("p.a"),
+                                  {"p", number})
+      .value();
+  };
+  CHECK(version_in(1) == 0);
+  CHECK(version_in(2) == 1);
+  CHECK(version_in(3) == 3);
+  CHECK(version_in(4) == 3);
+}
+
+TEST_CASE("a stored batch with pins makes a caller use the new version of its subworkflow") {
+  deployment_world w;
+  w.deploy({file("p.child")});
+  auto request = w.prepare({file("p.child", "params: {n: 2}"), waiting_parent()});
+  // Release 0.6.0 wrote these pins, and its deployment may be unfinished at the upgrade.
+  for (auto& digest : request.planned.batches) {
+    auto batch = model::decode<deployment_batch>(
+                   read_project_blob(w.reader().of(w.project), "p", digest).value())
+                   .value();
+    for (auto& write : batch.writes) {
+      write.is_pinned = write.to == workflow_entity("p.child");
+      if (write.to == workflow_entity("p.parent"))
+        write.pins.set("call", "p.child");
+    }
+    digest = w.upload(model::encode(batch));
+  }
+  w.complete(request);
+  const auto parent = views::read_version(w.reader(), "p.parent", 1).value().value();
+  const auto& called = parent.workflow.steps.at(1).params->find("subworkflow_version")->literal;
+  CHECK(*called->as<std::string>() == "2");
+}
+
 TEST_CASE("a deployment is rejected while another is applied, and after it") {
   deployment_world w;
   const auto first = w.prepare({file("p.a")});

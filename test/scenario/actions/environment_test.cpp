@@ -3,6 +3,7 @@
 #include "runtime/engine/definition/environment.hpp"
 #include "runtime/engine/definition/environment_settings.hpp"
 #include "runtime/model/environments/names.hpp"
+#include "runtime/model/json.hpp"
 #include "runtime/model/stored.hpp"
 #include "runtime/model/trial_ids.hpp"
 #include "runtime/plans/environment_removal.hpp"
@@ -82,6 +83,27 @@ void sweep(world& w) {
 }
 
 } // namespace
+
+TEST_CASE("a version of an environment becomes that of production again") {
+  const auto written = definition(R"(
+    params: {schema: prod, other: $schema}
+    start_on: {orders: {day: $day}}
+    on_failure: {webhook: "https://example.com/page"}
+    jobs:
+      - job: {id: a, type: shell, command: x, tags: [db], secrets: {KEY: {secret: key}}}
+      - job: {id: b, type: noop, announce: {done: {day: $day}}}
+      - subworkflow: {id: call, workflow_id: sales.child})",
+                                  {.workflow = "sales.wf"});
+  auto placed = written;
+  REQUIRE(adapt_to_environment(branch_with(R"({"params": {"schema": "test"}})"), placed, {}));
+  REQUIRE(placed.workflow.steps.size() < written.workflow.steps.size());
+  auto without_list = placed.workflow;
+  without_list.environment.reset();
+  for (auto stored : {placed.workflow, without_list}) {
+    REQUIRE(undo_environment(stored, written.workflow, true));
+    CHECK(model::json_text(stored) == model::json_text(written.workflow));
+  }
+}
 
 TEST_CASE("no name leads out of an environment") {
   for (const auto* name : {"sales.daily", "shared/key", "env--sales--pr-2.x", "env--sales--pr-1",

@@ -66,6 +66,32 @@ TEST_CASE("a run waits for missing dates, which borrow its slot one at a time") 
   CHECK(w.has_job("a", 2));
 }
 
+TEST_CASE("a step that has waited for a day rarely asks, and notices a missing date immediately") {
+  repair_world w{repair_world::chain("sequential")};
+  w.complete(w.start_day(1));
+  w.start_day(3);
+  w.pass(86'400);
+  auto messages = 0;
+  w.hold_back = [&](const auto&, const auto&) {
+    ++messages;
+    return false;
+  };
+  w.pass(3600);
+  CHECK(messages < 30);
+  w.hold_back = {};
+  w.complete(w.start_day(2));
+  CHECK(w.has_job("a", 2));
+}
+
+TEST_CASE("a step that has waited for a day lends its slot immediately to any earlier date") {
+  repair_world w{repair_world::chain("sequential")};
+  w.complete(w.start_day(1));
+  w.user_error("a", w.start_day(2));
+  w.start_day(3);
+  w.pass(86'400);
+  CHECK(w.has_job("a", w.start_day(1)));
+}
+
 TEST_CASE("a waiting run also lends the slot of its backfill") {
   repair_world w{repair_world::chain("parallel")};
   auto start = views::backfill_start(w.plan(1, 3), "ana", w.make_uuid());

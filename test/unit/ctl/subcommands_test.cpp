@@ -33,6 +33,10 @@ TEST_CASE("a wrong subcommand, argument or option is a usage error that names it
   CHECK(contains(sh.complained(), "did you mean 'delete'?"));
   CHECK(sh.run({"node", "drain"}) == exit_code::usage);
   CHECK(contains(sh.complained(), "tutti node drain: missing argument; expected NODE"));
+  CHECK(sh.run({"run", "files"}) == exit_code::usage);
+  CHECK(contains(sh.complained(), "write: tutti run -- files"));
+  CHECK(sh.run({"run", "errors", "--no-in-place"}) == exit_code::usage);
+  CHECK(contains(sh.complained(), "write: tutti run -- errors"));
   CHECK(sh.run({"cluster", "--replicas", "3"}) == exit_code::usage);
   CHECK(contains(sh.complained(), "--replicas is an option of 'tutti cluster set'"));
 }
