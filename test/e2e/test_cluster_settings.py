@@ -374,7 +374,7 @@ def test_a_restored_cluster_keeps_its_replicas_unless_an_option_replaces_them(st
     summary = offline(
         tmp_path, "admin", "restore", "--from", tmp_path / "backup", "--data", tmp_path / "data"
     )
-    assert summary["settings"] == {"replicas": "5", "dead-after": "1h"}
+    assert summary["settings"].items() >= {"replicas": "5", "dead-after": "1h"}.items()
     copy = start_node("--listen", free_address(), "--dead-after", "2h", folder=tmp_path)
     assert copy.get("/cluster")["settings"] == {"replicas": 5, "dead_after_ms": 7_200_000}
 

@@ -55,6 +55,7 @@ def test_without_a_quorum_the_last_known_tokens_serve_only_diagnosis(
             ("GET", "/metrics", ""): 401,
             ("GET", "/api/v3/secrets", admin): 503,
             ("GET", "/api/v3/grants", admin): 503,
+            ("GET", "/api/v3/shell/actors", admin): 503,
             ("POST", "/api/v3/shell/log-level?word=debug", admin): 503,
         }
 

@@ -5,7 +5,9 @@ import subprocess
 
 import pytest
 import skips
+from executor_harness import Executor, make_token
 from harness import BIN, PATIENCE, Node, eventually, free_address
+from isolation_harness import Step, need_namespaces
 from login_harness import bearer, first_token
 
 OWN_NETWORK = ["unshare", "--map-root-user", "--net"]
@@ -57,16 +59,63 @@ def test_a_new_folder_is_not_served_beyond_loopback_unless_told_how(start, tmp_p
     assert start("--login", "none", host="192.0.2.1") == "failed"
     assert start(host="127.0.0.1") == "quiet"
     assert start() == "refused"
-    assert start("--login", "none") == start() == "api-open"
+    assert start("--login", "none") == "api-open"
+    assert start() == "refused"
 
 
-def test_a_folder_of_an_earlier_release_goes_on_with_a_warning_until_it_has_had_a_login(
-    start, tmp_path
-):
+def test_a_member_that_serves_other_machines_requires_login_and_has_safe_settings(start, tmp_path):
+    node = Node(tmp_path, "--shards", 1, "--listen", free_address())
+    try:
+        checks = {found["check"] for found in node.get("/cluster/doctor")["findings"]}
+        assert checks & {"login", "environment", "smtp-hosts"} == {"login"}
+    finally:
+        node.stop()
+    # A member that was open must not lock the users of its cluster out.
+    assert start("--login", "none") == "api-open"
+    assert start() == "refused"
+    shutil.rmtree(tmp_path / "data")
+    assert start("--listen", "127.0.0.1:7070") == "login-required"
+
+
+def test_without_login_only_the_own_account_and_its_steps_are_served(start_node, tmp_path):
+    def status_for(uid, url):
+        line = ["curl", "--silent", "--noproxy", "*", "--write-out", "\n%{http_code}", url]
+        output = subprocess.check_output(line, user=uid, text=True, timeout=PATIENCE)
+        return int(output.rpartition("\n")[2])
+
+    need_namespaces()
+    options = ("--shards", 1, "--executor-listen", free_address(), "--labels", "member")
+    node = start_node(*options, "--run-as", "ana=41001", "--podman", "none")
+    executor = Executor(
+        tmp_path, [node], make_token(node), "--run-as", "ana=41002", "--labels", "executor"
+    )
+    try:
+        executor.wait_until_listed(node)
+        script = 'curl --fail --silent "$TUTTI_SERVER/api/v3/node" >/dev/null && echo $TUTTI_SERVER'
+        on_member, on_executor = (
+            Step(node, script, node_labels=[label]).output().strip()
+            for label in ("member", "executor")
+        )
+    finally:
+        executor.stop()
+    for path in ("/", "/metrics", "/api/v3/workflows", "/api/v3/shell/status"):
+        assert status_for(41001, node.url + path) == 403
+    assert status_for(41001, node.url + "/readyz") == 200
+    assert status_for(41001, on_executor + "/api/v3/node") == 403
+
+    node.stop()
+    node = start_node(*options, "--http", node.address, folder=node.folder)
+    assert status_for(41001, on_member + "/api/v3/node") == 200
+    node.stop()
+    node = start_node("--login", "none", folder=node.folder)
+    assert status_for(41001, node.url + "/api/v3/node") == 200
+
+
+def test_a_folder_of_an_earlier_release_is_not_open_and_remembers_a_login(start, tmp_path):
     start(host="127.0.0.1")
     (tmp_path / "data/login").unlink()
     assert start(host="127.0.0.1") == "quiet"
-    assert start() == start() == "api-open"
+    assert start() == "refused"
     assert start("--trusted-proxies", "192.0.2.7") == start() == "login-required"
     assert start("--login", "none") == "api-open"
     assert start(host="127.0.0.1") == "login-required"
