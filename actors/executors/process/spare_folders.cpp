@@ -51,22 +51,9 @@ bool is_private_folder(int fd) {
 
 /// Replaces a subdirectory with a new, empty one.
 bool renew_folder(const run_folder& folder, const char* name) {
-  return remove_tree(folder.path() + "/" + name) && folder.make_folder(name);
-}
-
-/// Empties a subdirectory. It is reused only if it still has its mode and owner, and at most one
-/// file; otherwise it is replaced.
-bool blank_folder(const run_folder& folder, const char* name) {
-  const unique_fd inner{
-    ::openat(folder.fd(), name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW)};
-  if (inner && is_private_folder(inner.get())) {
-    const auto left = names_in(inner.get(), 2);
-    if (left
-        && (left->empty()
-            || (left->size() == 1 && ::unlinkat(inner.get(), left->front().c_str(), 0) == 0)))
-      return true;
-  }
-  return renew_folder(folder, name);
+  return (::unlinkat(folder.fd(), name, AT_REMOVEDIR) == 0
+          || remove_tree(folder.path() + "/" + name))
+         && folder.make_folder(name);
 }
 
 /// Prepares one entry of a run directory for the next attempt. `keep` handles `work` and `out`.
@@ -110,12 +97,9 @@ bool spare_folders::keep(const std::string& path, const std::vector<std::string>
   if (!folder || !is_private_folder(folder->fd()) || !folder->lock())
     return false;
   const auto blank = [&](const std::string& name) { return blank_entry(*folder, name); };
-  // A job in a sandbox may have passed a descriptor of its directories to a job that still runs. So
-  // those directories are replaced, and never reused.
-  const auto had_sandbox = std::find(names.begin(), names.end(), file_name::tmp) != names.end();
-  const auto clear = had_sandbox ? renew_folder : blank_folder;
-  if (!std::all_of(names.begin(), names.end(), blank) || !clear(*folder, file_name::work)
-      || !clear(*folder, file_name::out))
+  // A process outside the job may still have the job's own directories open, so they are replaced.
+  if (!std::all_of(names.begin(), names.end(), blank) || !renew_folder(*folder, file_name::work)
+      || !renew_folder(*folder, file_name::out))
     return false;
   const std::scoped_lock guard{mutex_};
   if (paths_.size() >= spare_folders_max)
