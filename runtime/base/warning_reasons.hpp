@@ -6,7 +6,6 @@
 namespace tutti::warning_reason {
 
 inline constexpr std::string_view step_warning = "step_warning";
-inline constexpr std::string_view output_lost = "output_lost";
 inline constexpr std::string_view start_warning = "start_warning";
 inline constexpr std::string_view template_mismatch = "template_mismatch";
 inline constexpr std::string_view restart_warning = "restart_warning";

@@ -79,9 +79,9 @@ struct job_file_report {
   std::vector<std::string> warnings{};
   file_failure failure = file_failure::none;
   std::string message{}; ///< of the failure
-  /// The first of the `warnings` about an output file that was not stored.
+  /// The first of the `warnings` about an output file or an attachment that was not stored.
   std::string lost_output{};
-  /// The first about an attachment that was not stored, or an output file that was not written.
+  /// Only executors of release 0.6.0 send this. It counts as `lost_output`.
   std::string tolerated_loss{};
 
   bool operator==(const job_file_report&) const = default;

@@ -101,8 +101,8 @@ TEST_CASE("what a pod prints and what its job uploads become params, and what it
   CHECK(artifact.at("type") == "KUBERNETES");
 }
 
-TEST_CASE("a pod warns if its log was rotated unseen, or may have been and a default stands") {
-  const auto warns = [](time_ms first, time_ms last, const std::string& params) {
+TEST_CASE("a pod fails if its log was rotated unseen, or may have been and a default stands") {
+  const auto fails = [](time_ms first, time_ms last, const std::string& params) {
     world w;
     w.options().kubernetes = true;
     w.push(one_pod(params));
@@ -115,17 +115,17 @@ TEST_CASE("a pod warns if its log was rotated unseen, or may have been and a def
       w.post(step_entity("wf", 1, 1, "a"), make_message(update));
       w.settle();
     }
-    CHECK(w.run() == "SUCCEEDED");
-    return w.step_tells("a", "print the outputs last");
+    CHECK(w.step_tells("a", "print the outputs last") == (w.run() == "FAILED"));
+    return w.run() != "SUCCEEDED";
   };
-  CHECK(warns(5, 6, ""));
-  CHECK(warns(0, 6, "params: {rows: 0}"));
-  CHECK_FALSE(warns(0, 6, ""));
-  CHECK_FALSE(warns(5, 5, "params: {rows: 0}"));
-  CHECK_FALSE(warns(5, 0, "params: {rows: 0}"));
+  CHECK(fails(5, 6, ""));
+  CHECK(fails(0, 6, "params: {rows: 0}"));
+  CHECK_FALSE(fails(0, 6, ""));
+  CHECK_FALSE(fails(5, 5, "params: {rows: 0}"));
+  CHECK_FALSE(fails(5, 0, "params: {rows: 0}"));
 }
 
-TEST_CASE("a pod warns if its log lacks the outputs that its command prints") {
+TEST_CASE("the timeline of a pod says if its log lacks the outputs that its command prints") {
   for (const std::string command : {"work", "echo MAESTRO_OUTPUT_START_TOKEN"})
     for (const std::string outputs : {"", R"({"n":5})"}) {
       world w;

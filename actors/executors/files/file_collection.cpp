@@ -21,9 +21,8 @@
 // these paths and the server may have more privileges, so no link is followed out of the directory,
 // and only regular files are read.
 //
-// What a failure means depends on who needs the file. A missing pending blob, or an output that
-// another step reads, fails the attempt. A lost attachment is only a warning. An outage of the
-// store is reported separately, so that the caller can try again without running the job again.
+// Whatever is missing or cannot be stored fails the attempt. An outage of the store is reported
+// separately, so that the caller can try again without running the job again.
 namespace tutti::files {
 
 namespace {
@@ -179,26 +178,30 @@ public:
 
   bool has_failed() const { return !report_.message.empty(); }
 
-  void store_attachments(int root) {
+  /// A job that has failed keeps its own failure, and the attachments that can be stored.
+  void store_attachments(int root, bool succeeded) {
     auto listed = worker::attachment_names(root);
     if (!listed)
-      return warn_of_loss(report_.tolerated_loss,
-                          fmt::format("No attachment is stored from $TUTTI_ATTACHMENTS: {}",
-                                      listed.error().message));
+      return report_loss(fmt::format("Cannot store the attachments in $TUTTI_ATTACHMENTS: {}",
+                                     listed.error().message));
     auto& names = *listed;
     if (names.size() > attachments_max)
-      warn_of_loss(report_.tolerated_loss,
-                   fmt::format("Only the first {} attachments are stored", attachments_max));
+      report_loss(fmt::format("The step has {} attachments, and at most {} are stored; put them in "
+                              "an archive",
+                              names.size(), attachments_max));
     names.resize(std::min(names.size(), attachments_max));
     for (const auto& name : names) {
       auto file = normalize_relative_path(name) ? store(root, name, attachment_kind(name))
                                                 : bad_request("its name has a control character");
-      if (file)
+      if (file) {
         report_.files.push_back(std::move(*file));
-      else
-        warn_of_loss(report_.tolerated_loss, fmt::format("Cannot store the attachment {:?}: {}",
-                                                         name, file.error().message));
-      if (!file && !is_permanent(file.error()))
+        continue;
+      }
+      const auto what = fmt::format("the attachment {:?}", name);
+      if (!is_permanent(file.error()) && succeeded && !has_failed())
+        return set_failure(what, file.error());
+      report_loss(fmt::format("Cannot store {}: {}", what, file.error().message));
+      if (!is_permanent(file.error()))
         return;
     }
   }
@@ -213,16 +216,15 @@ public:
     const auto& paths = search.paths();
     for (const auto& required : plan_.required_outputs)
       if (std::none_of(paths.begin(), paths.end(),
-                       [&](const auto& path) { return is_at_or_below(path, required); })) {
-        report_.failure = model::file_failure::missing_output;
-        report_.message = fmt::format("The step did not write the output file [{}] in its working "
-                                      "directory ($TUTTI_WORK_DIR), and another step reads it",
-                                      required);
-        return;
-      }
-    for (const auto& pattern : plan_.outputs)
-      if (!search.has_matched(pattern))
-        warn_of_unmatched(pattern);
+                       [&](const auto& path) { return is_at_or_below(path, required); }))
+        return report_missing(required, ", and another step reads it");
+    for (const auto& pattern : plan_.outputs) {
+      if (search.has_matched(pattern))
+        continue;
+      if (pattern.find_first_of("*?") == std::string::npos)
+        return report_missing(pattern, "; for an optional file, write a pattern with *");
+      warn(fmt::format("No file in the working directory matches the output file [{}]", pattern));
+    }
     std::vector<model::step_file> files;
     for (const auto& path : paths) {
       auto file = store(root->get(), path, file_kind::output);
@@ -257,15 +259,11 @@ private:
                             .executable = file.executable};
   }
 
-  /// Warns of an entry of `output_files` that matched nothing. That counts as a loss only for a
-  /// plain name: a wildcard may match no file.
-  void warn_of_unmatched(const std::string& entry) {
-    auto message = fmt::format("No file in the working directory matches the output file [{}]",
-                               entry);
-    if (entry.find_first_of("*?") == std::string::npos)
-      warn_of_loss(report_.tolerated_loss, std::move(message));
-    else
-      warn(std::move(message));
+  void report_missing(const std::string& path, std::string_view ending) {
+    report_.failure = model::file_failure::missing_output;
+    report_.message = fmt::format("The step did not write the output file [{}] in its working "
+                                  "directory ($TUTTI_WORK_DIR){}",
+                                  path, ending);
   }
 
   void warn(std::string message) {
@@ -274,20 +272,18 @@ private:
       report_.warnings.push_back(std::move(message));
   }
 
-  /// Adds a warning, and also stores it in `first`, a field of the report, if that is still empty.
-  void warn_of_loss(std::string& first, std::string message) {
-    if (first.empty())
-      first = message;
+  /// The first loss fails an attempt that has otherwise succeeded.
+  void report_loss(std::string message) {
+    if (report_.lost_output.empty())
+      report_.lost_output = message;
     warn(std::move(message));
   }
 
-  /// Reports that output files could not be stored. A permanent error is only recorded as a lost
-  /// output if no other step reads the files, because `output_files` may then be an ordinary param
-  /// with another purpose. The step decides what follows. Any other error fails the attempt.
+  /// Reports that output files could not be stored. If no other step reads them, a permanent error
+  /// is only a loss, which a step that skips itself can bear.
   void fail(const std::string& what, const error& cause) {
     if (is_permanent(cause) && plan_.required_outputs.empty())
-      return warn_of_loss(report_.lost_output,
-                          fmt::format("Cannot store {}: {}", what, cause.message));
+      return report_loss(fmt::format("Cannot store {}: {}", what, cause.message));
     set_failure(what, cause);
   }
 
@@ -309,7 +305,7 @@ bool has_attachments(const std::string& run_folder) {
   const auto directory = open_directory(run_folder + "/" + worker::file_name::out);
   if (!directory)
     return false;
-  // A directory that cannot be listed gets a warning.
+  // A directory that cannot be listed fails the step.
   const auto names = worker::attachment_names(directory->get());
   return !names || !names->empty();
 }
@@ -332,7 +328,7 @@ collected_files collect_files(const std::string& run_folder, const file_plan& pl
                               ? run_folder + "/" + worker::file_name::work
                               : plan.output_directory);
   if (out)
-    collector.store_attachments(out->get());
+    collector.store_attachments(out->get(), succeeded);
   return collector.take();
 }
 

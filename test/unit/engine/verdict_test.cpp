@@ -9,12 +9,12 @@ namespace {
 using ending_kind = attempt_verdict::kind_type;
 
 void check_in_all_places(const job_update& report, ending_kind expected,
-                         const std::string& excerpt_and_warning) {
+                         const std::string& excerpt) {
   using enum job_ending::place_type;
   for (const auto place : {node, executor_pod, plain_pod}) {
     const auto verdict = judge_attempt({.report = report, .place = place});
     CHECK_MESSAGE((verdict.kind == expected), verdict.message);
-    CHECK(verdict.failure.excerpt + verdict.warning == excerpt_and_warning);
+    CHECK(verdict.failure.excerpt == excerpt);
   }
 }
 
@@ -41,9 +41,9 @@ TEST_CASE("the verdict on a job does not depend on where it ran") {
     report.files.lost_output = "too large";
     check_in_all_places(report, ending_kind::non_retryable, "");
   }
-  SUBCASE("a lost attachment") {
+  SUBCASE("a loss that an executor of the previous release has tolerated") {
     report.files.tolerated_loss = "too large";
-    check_in_all_places(report, ending_kind::succeeded, "too large");
+    check_in_all_places(report, ending_kind::non_retryable, "");
   }
 }
 

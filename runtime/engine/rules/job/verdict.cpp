@@ -139,9 +139,10 @@ attempt_verdict verdict_on_clean_exit(const job_ending& ending) {
   if (!ending.needs_outputs)
     return {};
   const auto& files = ending.report.files;
-  if (files.lost_output.empty())
-    return {.warning = files.tolerated_loss};
-  return {verdict_kind::non_retryable, files.lost_output,
+  const auto& loss = files.lost_output.empty() ? files.tolerated_loss : files.lost_output;
+  if (loss.empty())
+    return {};
+  return {verdict_kind::non_retryable, loss,
           ending.place == job_place::plain_pod ? failure_reason::invalid_outputs
                                                : failure_reason::invalid_files};
 }

@@ -37,7 +37,6 @@ struct attempt_verdict {
   kind_type kind = kind_type::succeeded;
   std::string message{};
   failure_info failure{};
-  std::string warning{}; ///< of a success: what is lost
 
   bool has_failed() const { return kind != kind_type::succeeded; }
 };

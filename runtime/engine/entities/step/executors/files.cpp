@@ -28,7 +28,7 @@ void process_executor::record_files(const model::job_file_report& report,
                                     const attempt_verdict& verdict) {
   process_.files = report.files;
   for (const auto& warning : report.warnings)
-    if (warning != verdict.warning && warning != verdict.message)
+    if (warning != verdict.message)
       attempt_.note(model::log_level::warn, warning);
 }
 

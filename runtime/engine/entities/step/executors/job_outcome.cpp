@@ -2,13 +2,10 @@
 
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/base/masker.hpp"
-#include "runtime/base/warning_reasons.hpp"
 #include "runtime/engine/entities/step/cache.hpp"
 #include "runtime/engine/entities/step/executors/job_outputs.hpp"
 #include "runtime/engine/state/warnings.hpp"
 #include "runtime/params/masked.hpp"
-
-#include <algorithm>
 
 // Ends an attempt after its job has finished, in the same way for processes, pods and workers. In
 // the output `tutti_outcome`, a job can request more than a plain success: to skip its step or
@@ -36,12 +33,6 @@ status check_reported_outcome(const step_state& state, const reported_outcome& r
   return unit{};
 }
 
-bool has_lost_output(const step_state& state) {
-  return std::ranges::any_of(state.warnings.listed, [](const run_warning& warning) {
-    return warning.reason == warning_reason::output_lost;
-  });
-}
-
 } // namespace
 
 void apply_verdict(step_attempt attempt, const attempt_verdict& verdict) {
@@ -54,8 +45,7 @@ void apply_verdict(step_attempt attempt, const attempt_verdict& verdict) {
     case kind::non_retryable:
       return attempt.fail_at_once(verdict.message, verdict.failure);
     case kind::succeeded:
-      if (!verdict.warning.empty())
-        attempt.warn(warning_reason::output_lost, verdict.warning);
+      return;
   }
 }
 
@@ -83,8 +73,7 @@ job_conclusion conclude_job(step_attempt attempt, const std::string& outputs_jso
                           .steps = std::move(reported->skip_downstream)});
   // Only a plain, complete success is cached. The stored outputs include the warnings, so that a
   // cache hit raises them again.
-  if ((!reported || reported->kind == outcome_kind::succeeded) && !fatal_warning(attempt.memory())
-      && !has_lost_output(attempt.memory().state))
+  if ((!reported || reported->kind == outcome_kind::succeeded) && !fatal_warning(attempt.memory()))
     attempt.cache().store(outputs_json, !masked.empty());
   attempt.succeed();
   return {.is_accepted = true};

@@ -42,16 +42,17 @@ constexpr auto no_kubernetes
     "option kubernetes-api, or run tuttid in a pod with a service account";
 
 constexpr auto missing_pod_outputs
-  = "The pod's command has output markers, but its log has no outputs. Kubernetes may have rotated "
-    "the log: print the outputs last, or upload them";
+  = "The pod's command has output markers, but its log has no outputs";
 
 constexpr auto rotated_pod_log
   = "Kubernetes no longer serves the start of the pod's log, and no node followed it throughout, "
-    "so outputs may be lost: print the outputs last, or upload them";
+    "so outputs may be lost: print the outputs last, or upload them. If there are none, print {} "
+    "between the markers";
 
 constexpr auto unwatched_pod_log
   = "No node saw the start of the pod's log, and the rest has no outputs. If Kubernetes rotated "
-    "the log, they are lost: print the outputs last, or upload them";
+    "the log, they are lost: print the outputs last, or upload them. If there are none, print {} "
+    "between the markers";
 
 /// The job type under which the uploads of pods are stored.
 constexpr auto pod_job_type = "Kubernetes";
@@ -88,21 +89,20 @@ bool pod_command_prints_outputs(const model::param_map& params) {
               != std::string::npos;
 }
 
-/// The warning if a rotation of the pod's log may have removed printed outputs; otherwise empty.
-/// Nobody knows whether there were any, so this is only a warning.
-std::string loss_by_log_rotation(const pod_state& pod, const step_memory& step, bool has_outputs) {
-  // The log started later at the pod's end than when it was first seen, so it was rotated.
-  if (pod.first_log_start != 0 && pod.last_log_start > pod.first_log_start)
-    return rotated_pod_log;
-  if (has_outputs)
+/// Why outputs that the pod has printed may be lost; empty if its log was not rotated.
+/// @pre no outputs were found
+std::string loss_by_log_rotation(const pod_state& pod, const step_memory& step) {
+  if (pod.last_log_start <= pod.first_log_start)
     return {};
-  if (step.params && pod_command_prints_outputs(*step.params))
-    return missing_pod_outputs;
+  if (pod.first_log_start != 0)
+    return rotated_pod_log;
   // The pod may just have been silent. Without a default, whoever reads a lost output fails.
   const auto& declared = step.definition().params;
   const auto has_defaults = declared
                             && declared->size() > (declared->contains("kubernetes") ? 1U : 0U);
-  return has_defaults && pod.last_log_start > pod.first_log_start ? unwatched_pod_log : "";
+  return has_defaults || (step.params && pod_command_prints_outputs(*step.params))
+           ? unwatched_pod_log
+           : "";
 }
 
 job_update report_of_lost_pod(const pod_update& update) {
@@ -334,8 +334,11 @@ void pod_executor::on(const output_data_told& x) {
   if (pod_->succeeded && mem_.state.external_id && !continues)
     external_work_.record({});
   auto report = report_of_finished_pod(*pod_);
-  report.files.tolerated_loss = loss_by_log_rotation(*pod_, mem_,
-                                                     !printed.empty() || !uploaded.empty());
+  if (pod_->succeeded && printed.empty() && uploaded.empty() && pod_->lost_output.empty()) {
+    report.files.lost_output = loss_by_log_rotation(*pod_, mem_);
+    if (report.files.lost_output.empty() && mem_.params && pod_command_prints_outputs(*mem_.params))
+      attempt_.note(model::log_level::info, missing_pod_outputs);
+  }
   const auto verdict
     = judge_attempt({.report = report, .place = job_ending::place_type::plain_pod});
   if (verdict.has_failed()) {
