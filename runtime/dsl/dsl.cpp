@@ -266,9 +266,10 @@ model::workflow_create_request read_prepared_document(node& document, reading& i
     const auto respelled = with_usual_spellings(*root, in);
     request = workflow_reader{respelled ? *respelled : *root, in}.read(document);
   }
-  model::add_push_defaults(request.workflow, in.strict);
+  // In this order, as for JSON, so that both give equal params.
   if (in.strict)
     model::step_types::mark_strict_code(request.workflow.steps);
+  model::add_push_defaults(request.workflow, in.strict);
   return request;
 }
 

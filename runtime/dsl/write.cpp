@@ -7,6 +7,7 @@
 #include "runtime/model/json.hpp"
 #include "runtime/model/loop_rows.hpp"
 #include "runtime/model/push_defaults.hpp"
+#include "runtime/model/step_types/shell/fail_fast.hpp"
 
 #include <boost/json/value.hpp>
 
@@ -153,6 +154,10 @@ private:
         item.second.meta.erase("interpolate_once");
       take_target(x, params);
     }
+    // A push sets this mark again.
+    for (auto& item : params)
+      if (x.type == model::step_type::shell && item.second.meta.size() == 1)
+        item.second.meta.erase(model::step_types::fail_fast_field);
     if (model::has_loop_rows(x))
       take_loop_rows(params);
     if (const auto* found = params.find("loop_params"); loops && found && fits_loop_keys(*found)) {

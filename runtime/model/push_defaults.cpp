@@ -1,10 +1,13 @@
 #include "runtime/model/push_defaults.hpp"
 
 #include "runtime/model/flow_control.hpp"
+#include "runtime/model/hooks/message_hook.hpp"
 #include "runtime/model/job_template.hpp"
 #include "runtime/model/signals/table_names.hpp"
 #include "runtime/model/step_types/copy/copy.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/step_types/shell/fail_fast.hpp"
+#include "runtime/model/step_types/strict_code.hpp"
 
 #include <optional>
 #include <string>
@@ -109,6 +112,25 @@ void mark_for_protocol_7(step& definition) {
     definition.waits_for_past = true;
 }
 
+void mark_shell_code(param_map& params) {
+  for (const auto* name : {"script", "command"})
+    if (auto* code = params.find(name))
+      step_types::mark_fail_fast(*code);
+}
+
+/// The `entrypoint` of a pod in Maestro's formats keeps Maestro's shell.
+void mark_shell_code(step& definition, bool is_strict) {
+  if (!definition.params)
+    return;
+  if (definition.type == step_type::shell && !is_mail_hook(definition))
+    mark_shell_code(*definition.params);
+  if (definition.type == step_type::kubernetes
+      && (is_strict || step_types::find_strict_code(definition) != nullptr))
+    if (const auto pod = literal_settings(*definition.params, "kubernetes");
+        pod && pod->contains("entrypoint"))
+      step_types::mark_fail_fast(*definition.params->find("kubernetes"));
+}
+
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
 void add_step_push_defaults(std::vector<step>& steps, bool is_strict) {
   for (auto& one : steps) {
@@ -119,6 +141,7 @@ void add_step_push_defaults(std::vector<step>& steps, bool is_strict) {
     // Maestro allows a `sub_type` without a template.
     if (is_strict && one.sub_type && step_types::runs_job(one.type))
       one.strict_template = true;
+    mark_shell_code(one, is_strict);
     if (calls_bundled_function(one))
       default_to_true(*one.params, "python", "copy_bundle");
     use_canonical_names(one.signal_dependencies);
@@ -144,6 +167,8 @@ void add_push_defaults(job_template_definition& definition) {
   // Maestro has no templates with jobs.
   if (definition.steps)
     add_step_push_defaults(*definition.steps, true);
+  else if (definition.step_type == step_type::shell && definition.params)
+    mark_shell_code(*definition.params);
   else if (definition.step_type && definition.params
            && template_loads_table(*definition.step_type, *definition.params))
     default_to_true(*definition.params, "copy", "evolve");

@@ -1,5 +1,6 @@
 #include "runtime/params/merge.hpp"
 
+#include "runtime/model/step_types/shell/fail_fast.hpp"
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/kinds.hpp"
 #include "runtime/params/typed_reference.hpp"
@@ -251,6 +252,10 @@ result<param> merge_param(std::string_view name, param* baseline, const param& a
                                            : merge_value(name, typed, add, out);
   if (!good)
     return good.error();
+  // A step's own mark is read from its definition, but that of a template from the merged params.
+  if (model::step_types::fails_fast(baseline)
+      || (context.source != param_source::definition && model::step_types::fails_fast(&add)))
+    model::step_types::mark_fail_fast(out);
   out.origin = add.origin;
   // The entries of the baseline are still in a merged map.
   if (baseline && (is_literal_map(add) || is_literal_string_map(add)))

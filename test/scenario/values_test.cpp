@@ -257,6 +257,28 @@ TEST_CASE("a param that is too long for a variable is in the file and uncovers n
   CHECK(w.step_tells("b", "Param [files] is too long"));
 }
 
+TEST_CASE("a variable that is too long fails each script whose programs could read it") {
+  const auto starts = [](const std::string& script) {
+    world w;
+    hand_on_files(w, 200'000, script);
+    return !w.jobs.empty();
+  };
+  for (const auto* script : {"sh load.sh", "echo a; ./load", "echo $(load)", "A=1 load | cat",
+                             "if load; then echo; fi", "x=files; echo ${!x}"})
+    CHECK_FALSE_MESSAGE(starts(script), script);
+  for (const auto* script :
+       {"echo $region >&2", "mkdir out && date | tee out/a", "load $TUTTI_PARAMS"})
+    CHECK_MESSAGE(starts(script), script);
+}
+
+TEST_CASE("a step can replace a variable that is too long") {
+  world w;
+  w.push("params: {files: " + std::string(200'000, 'x') + "}\n"
+         + R"(jobs: [job: {id: b, type: shell, script: ./load, env: {files: ""}}])");
+  w.start();
+  CHECK(job_of_b(w).params_json.size() > 200'000);
+}
+
 TEST_CASE("a script that reads a long range as a variable fails before it runs") {
   world w;
   w.push(R"~(

@@ -8,6 +8,7 @@ add_executable(tutti-step
   container.cpp
   daemon_link.cpp
   external_id.cpp
+  failed_command.cpp
   job_start.cpp
   mask_file.cpp
   parent_tree.cpp

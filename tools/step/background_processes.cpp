@@ -1,28 +1,69 @@
 #include "tools/step/background_processes.hpp"
 
+#include "actors/executors/process/process_tree.hpp"
+
 #include <sys/wait.h>
 
+#include <charconv>
 #include <csignal>
 #include <string_view>
 #include <utility>
 
 namespace tutti::step {
 
-background_processes::background_processes(const worker::step_order& order) {
-  constexpr std::string_view prefix = "TUTTI_WAIT_FOR_BACKGROUND=";
+namespace {
+
+std::optional<std::string_view> job_variable(const worker::step_order& order,
+                                             std::string_view prefix) {
   for (const std::string_view variable : order.env)
-    if (variable.starts_with(prefix)) {
-      const auto value = variable.substr(prefix.size());
-      are_awaited_ = !value.empty() && value != "0" && value != "false";
-    }
+    if (variable.starts_with(prefix))
+      return variable.substr(prefix.size());
+  return std::nullopt;
+}
+
+} // namespace
+
+background_processes::background_processes(const worker::step_order& order) {
+  if (const auto value = job_variable(order, "TUTTI_WAIT_FOR_BACKGROUND=")) {
+    are_awaited_ = !value->empty() && *value != "0" && *value != "false";
+  } else if (const auto text = job_variable(order, "TUTTI_BACKGROUND_TIMEOUT=")) {
+    int seconds = 0;
+    std::from_chars(text->data(), text->data() + text->size(), seconds);
+    timeout_ = std::chrono::seconds{seconds};
+    are_awaited_ = true;
+  }
+}
+
+void background_processes::on_command_ended(int status) {
+  command_status_ = status;
+  if (timeout_)
+    deadline_ = std::chrono::steady_clock::now() + *timeout_;
+}
+
+bool background_processes::ends_wait(pid_t session) {
+  auto work = command_status_ == 0 ? worker::programs_in_session(session)
+                                   : std::vector<std::string>{};
+  std::erase(work, "sleep");
+  if (!work.empty() && std::chrono::steady_clock::now() < deadline_)
+    return false;
+  if (!work.empty()) {
+    unfinished_program_ = work.back();
+    failure_status_ = W_EXITCODE(1, 0);
+  }
+  has_wait_ended_ = true;
+  return true;
 }
 
 void background_processes::on_process_ended(int status) {
+  constexpr int shell_signal_offset = 128;
   const auto number = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
-  if (!are_awaited_ && has_command_ended() && number == SIGKILL)
+  if ((!are_awaited_ || has_wait_ended_) && has_command_ended() && number == SIGKILL)
     ++killed_count_;
-  // With these signals, a script ends its own helpers, and a pipeline its earlier commands.
-  if (are_awaited_ && failure_status_ == 0 && number != SIGTERM && number != SIGPIPE)
+  // With signals, a script ends its own helpers, and a pipeline its earlier commands.
+  const auto counts = timeout_
+                        ? awaits_work() && number == 0 && WEXITSTATUS(status) < shell_signal_offset
+                        : are_awaited_ && number != SIGTERM && number != SIGPIPE;
+  if (counts && failure_status_ == 0)
     failure_status_ = status;
 }
 
@@ -32,7 +73,7 @@ int background_processes::job_status() const {
 }
 
 std::string background_processes::take_waiting_note() {
-  if (!are_awaited_ || command_status_ != 0 || std::exchange(has_noted_wait_, true))
+  if (!are_awaited_ || timeout_ || command_status_ != 0 || std::exchange(has_noted_wait_, true))
     return {};
   return "tutti: the command has ended; waiting for its background processes\n";
 }
@@ -40,8 +81,14 @@ std::string background_processes::take_waiting_note() {
 std::string background_processes::final_note() const {
   if (command_status_ != 0)
     return {};
+  if (!unfinished_program_.empty())
+    return "tutti: the script ended while \"" + unfinished_program_
+           + "\" was still running in the background; add \"wait\" to let it finish, or \"kill\" "
+             "if it is a helper\n";
   if (failure_status_ != 0)
-    return "tutti: a background process has failed\n";
+    return timeout_ ? "tutti: a background process failed after the script had ended; if it is a "
+                      "helper, add \"wait PID\" after \"kill PID\"\n"
+                    : "tutti: a background process has failed\n";
   if (killed_count_ == 0)
     return {};
   return "tutti: killed the background processes that were still running when the command ended; "

@@ -93,7 +93,10 @@ void serve_job(pid_t first, int signals, const worker::step_order& order) {
   while (reap_job(first, background, terminating && !main_only)) {
     if (!terminating)
       print_note(background.take_waiting_note());
-    if (::poll(ready.data(), ready.size(), -1) <= 0)
+    if (!terminating && background.awaits_work() && background.ends_wait(first))
+      ::kill(-1, SIGKILL);
+    const auto interval_ms = static_cast<int>(background_processes::poll_interval.count());
+    if (::poll(ready.data(), ready.size(), background.awaits_work() ? interval_ms : -1) <= 0)
       continue;
     take_init_signals(signals);
     if (ready[0].revents == 0)

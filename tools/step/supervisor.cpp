@@ -210,6 +210,8 @@ int supervisor::wait_ms() const {
     until = clock::now() + kill_interval;
   else if (kill_at_)
     until = *kill_at_;
+  else if (background_.awaits_work())
+    until = clock::now() + background_processes::poll_interval;
   if (clock::now() < memory_kill_by_)
     until = std::min(until, clock::now() + kill_interval);
   until = std::min(
@@ -407,6 +409,13 @@ void supervisor::watch_deadlines() {
   }
   if (lease > 0ms && now - kept_alive_ >= kill_time_of(lease))
     kill_at_ = now;
+  if (!kill_at_ && !nothing_left_ && awaits_background() && background_.awaits_work()
+      && background_.ends_wait(job_.pid)) {
+    first_ended_ = true;
+    result_.end_time = now_ms();
+    kill_at_ = now;
+    take_wait_status(background_.job_status());
+  }
   if (kill_at_ && now >= *kill_at_ && !nothing_left_)
     kill_all();
 }
@@ -495,7 +504,9 @@ void supervisor::drain_logs() {
   read_log(job_.err, err_mask_, err_log_, err_end_, rounds_max);
   log_piece(out_mask_.finish(), out_log_, out_end_);
   log_piece(err_mask_.finish(), err_log_, err_end_);
-  if (!result_.terminated)
+  if (!result_.terminated && background_.has_failed())
+    log_piece(background_.final_note(), err_log_, err_end_);
+  else if (!result_.terminated)
     log_note(background_.final_note(), err_log_);
 }
 

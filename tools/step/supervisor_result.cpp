@@ -6,6 +6,7 @@
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/base/json_masking.hpp"
 #include "runtime/base/stored_list_format.hpp"
+#include "tools/step/failed_command.hpp"
 #include "tools/step/sandbox_init.hpp"
 #include "tools/step/supervisor.hpp"
 
@@ -89,8 +90,9 @@ void supervisor::complete_result() {
     result_.exit_code = 1;
   const bool failed = result_.exit_code != 0 || result_.signal != 0;
   if (failed && !result_.terminated && result_.message.empty()) {
-    result_.message = err_end_.text();
-    result_.excerpt = error_excerpt(out_end_.tail(), err_end_.tail());
+    const auto failure = read_failed_command(err_end_.tail(), result_.exit_code);
+    result_.message = failure.message;
+    result_.excerpt = error_excerpt(out_end_.tail(), failure.output);
   }
   constexpr std::size_t failure_log_lines = 10;
   if (failed && !result_.terminated)

@@ -6,6 +6,7 @@
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/rules/job/credentials.hpp"
 #include "runtime/engine/rules/job/process_spec.hpp"
+#include "runtime/engine/rules/job/strict_shell.hpp"
 #include "runtime/engine/state/earlier_runs.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/views/files.hpp"
@@ -73,7 +74,8 @@ engine::views::json_result job_inputs_of(const api_deps& deps, param_reader& par
                            {"params_json", engine::all_params_json(job)}};
   auto& variables = body["env"].emplace_object();
   for (const auto& [name, value] : job.env)
-    variables[name] = value;
+    if (!name.starts_with(engine::shell_variable_prefix))
+      variables[name] = value;
   auto& secrets = body["secrets"].emplace_array();
   for (const auto& secret : credentials.secrets)
     secrets.emplace_back(secret.first);

@@ -1,50 +1,18 @@
 #include "actors/api/workflows/risky_settings.hpp"
 
 #include "actors/api/workflows/capped_settings.hpp"
-#include "actors/api/workflows/date_hints.hpp"
 #include "actors/api/workflows/trigger_hints.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/cron/schedule.hpp"
 #include "runtime/dsl/dsl.hpp"
-#include "runtime/dsl/hints/shell_errors.hpp"
 
 // Collects the warnings about settings that are valid but probably unintended, such as a retention
-// age without a unit, a shell script that continues after a failure, or a schedule that never
+// age without a unit, or a schedule that never
 // fires. They do not reject a push, but fail `tutti validate --strict`. Each group is marked with
 // the files that it fails there, so a new check does not fail an older file that has passed.
 namespace tutti::http {
 
 namespace {
-
-std::string_view literal_text_param(const model::step& step, std::string_view name) {
-  const auto* param = step.params ? step.params->find(name) : nullptr;
-  const auto* text = param && param->literal ? param->literal->as<std::string>() : nullptr;
-  return text ? std::string_view{*text} : std::string_view{};
-}
-
-// NOLINTNEXTLINE(misc-no-recursion): the depth of a definition is limited
-void add_script_hints(const std::vector<model::step>& steps, std::vector<std::string>& out) {
-  for (const auto& step : steps) {
-    if (step.steps)
-      add_script_hints(*step.steps, out);
-    if (step.type != model::step_type::shell || step.sub_type)
-      continue;
-    for (const std::string name : {"script", "command"}) {
-      const auto interpreter = name == "script" ? literal_text_param(step, "interpreter")
-                                                : std::string_view{};
-      const auto command = dsl::unchecked_command(literal_text_param(step, name), interpreter);
-      if (!command.empty() && out.size() < dsl::hint_limit)
-        out.push_back(std::string{"step ["}
-                        .append(step.id)
-                        .append("], param [")
-                        .append(name)
-                        .append("]: if ")
-                        .append(command)
-                        .append(" fails, the script continues and the step can succeed; start it "
-                                "with 'set -e', or with 'set +e' if that is intended"));
-    }
-  }
-}
 
 void add_schedule_hints(const std::vector<model::time_trigger>& triggers,
                         std::vector<std::string>& out) {
@@ -83,12 +51,10 @@ std::vector<std::string> unitless_age_hints(const std::optional<model::propertie
 std::vector<std::string> risky_setting_hints(const model::workflow_create_request& request,
                                              bool checks_schedules) {
   auto out = unitless_age_hints(request.properties);
-  add_script_hints(request.workflow.steps, out);
   if (checks_schedules && request.workflow.time_triggers)
     add_schedule_hints(*request.workflow.time_triggers, out);
   add_trigger_hints(request.workflow, out);
   add_start_on_hints(request, out);
-  add_jitter_hints(request.workflow, out);
   add_capped_setting_hints(request, out);
   add_date_key_hints(request.workflow, out);
   return out;

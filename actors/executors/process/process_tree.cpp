@@ -155,6 +155,14 @@ std::vector<pid_t> list_descendants() {
   return found;
 }
 
+std::vector<std::string> programs_in_session(pid_t session) {
+  std::vector<std::string> names;
+  for (const auto pid : list_descendants())
+    if (const auto name = read_proc(pid, "comm", 64); !name.empty() && ::getsid(pid) == session)
+      names.push_back(name.substr(0, name.find('\n')));
+  return names;
+}
+
 std::int64_t anonymous_bytes_of(pid_t pid) {
   const auto share = proc_field_bytes(pid, "smaps_rollup", "\nPss_Anon:");
   if (share != 0)

@@ -15,6 +15,9 @@ void signal_descendants(int signal, pid_t except_group = 0);
 
 std::vector<pid_t> list_descendants();
 
+/// The program names of the living descendants of this process that belong to a session.
+std::vector<std::string> programs_in_session(pid_t session);
+
 /// The resident memory of a process that no file backs. Pages that it shares with forks count in
 /// proportion, if the kernel shows that. 0 if the process is gone.
 std::int64_t anonymous_bytes_of(pid_t pid);

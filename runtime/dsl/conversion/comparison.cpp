@@ -2,6 +2,7 @@
 
 #include "runtime/model/durations.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/step_types/shell/fail_fast.hpp"
 #include "runtime/model/step_types/strict_code.hpp"
 
 #include <boost/json/value.hpp>
@@ -43,7 +44,8 @@ bool is_code_param(std::string_view path) {
 /// Whether only the strict format gives a step or a param this field.
 bool is_strict_mark(std::string_view name) {
   return name == model::step_types::strict_code_field || name == "strict_template"
-         || name == "strict_outputs" || name == "waits_for_past";
+         || name == "strict_outputs" || name == "waits_for_past"
+         || name == model::step_types::fail_fast_field;
 }
 
 bool has_param_type(const boost::json::value& param, const char* type) {

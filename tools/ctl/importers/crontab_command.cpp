@@ -1,7 +1,6 @@
 #include "tools/ctl/importers/crontab_command.hpp"
 
 #include "runtime/base/shell_word.hpp"
-#include "runtime/dsl/hints/shell_errors.hpp"
 
 #include <unistd.h>
 
@@ -57,10 +56,6 @@ result<std::string> crontab_command(const crontab_entry& entry,
   auto command = entry.command;
   if (!entry.input.empty())
     command = "printf %s " + shell_word(entry.input) + " | {\n" + command + "\n}";
-  // Cron continues after a command that fails. Saying so avoids the warning about it.
-  if (!entry.variables.contains("SHELL") || *entry.variables.find("SHELL") == "/bin/sh")
-    if (!dsl::unchecked_command(command, {}).empty())
-      command.insert(0, "set +e; ");
   return command;
 }
 

@@ -113,9 +113,9 @@ result<std::string> crontab_workflow(const std::string& id, const crontab_entry&
   out.scalar("workflow_concurrency", "20");
   out.scalar("step_concurrency", "20");
   write_crontab_mail(out, entry, warnings);
-  if (const auto shell = crontab_variable(entry, "SHELL", "/bin/sh"); shell != "/bin/sh")
-    out.scalar("defaults",
-               "{shell: " + dsl::text_scalar(params::escape_dollars(shell), true) + "}");
+  // Cron's shell continues after a failed command, unlike the default shell.
+  const auto shell = params::escape_dollars(crontab_variable(entry, "SHELL", "/bin/sh"));
+  out.scalar("defaults", "{shell: " + dsl::text_scalar(shell, true) + "}");
   out.open("jobs");
   out.open_item("job");
   out.scalar("id", "command");

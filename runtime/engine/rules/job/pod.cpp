@@ -5,6 +5,7 @@
 #include "runtime/engine/rules/job/pod_patch.hpp"
 #include "runtime/engine/rules/job/process_spec.hpp"
 #include "runtime/engine/rules/job/resource_request.hpp"
+#include "runtime/engine/rules/job/strict_shell.hpp"
 #include "runtime/engine/rules/job/variables.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
@@ -229,10 +230,11 @@ status prepare_strict_pod(const step_memory& mem, model::kubernetes_command& pod
       pod.env->set(name, escape_for_kubelet(value));
   for (const auto& name : unset)
     if (!pod.env->contains(name)
-        && (reads_variable(code, name)
+        && (has_fail_fast_code(mem) || reads_variable(code, name)
             || joined_words(code.argv).find("$(" + name + ")") != std::string::npos))
       return bad_request("step " + to_string(mem.id) + ": param [" + name
-                         + "] is too long for an environment variable");
+                         + "] is too long for an environment variable; if the pod does not read it, "
+                           "set it to \"\" in kubernetes.env");
   return unit{};
 }
 
@@ -280,6 +282,11 @@ result<run_pod> make_pod(const step_memory& mem, const std::optional<account>& u
       return ok.error();
   if (const auto& script = mem.state.pod->script; !script.empty())
     command->entrypoint = escape_for_kubelet(script);
+  if (command->entrypoint && !command->entrypoint->empty() && has_fail_fast_code(mem)) {
+    command->command = strict_pod_shell();
+    command->command->push_back(*std::exchange(command->entrypoint, std::nullopt));
+    command->args.reset();
+  }
   const auto working_dir = use_type_command(mem, *command);
   if (!working_dir)
     return working_dir.error();

@@ -9,6 +9,7 @@
 #include "runtime/engine/rules/job/pod.hpp"
 #include "runtime/engine/rules/job/python_run.hpp"
 #include "runtime/engine/rules/job/resource_request.hpp"
+#include "runtime/engine/rules/job/strict_shell.hpp"
 #include "runtime/engine/rules/job/variables.hpp"
 #include "runtime/engine/rules/params/param_rules.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
@@ -115,6 +116,7 @@ struct builder {
   boost::json::object all;
   environment_budget budget{};
   std::vector<std::string> too_long{};
+  bool is_command_string = false;
   visible_params visible{mem};
 
   error bad(std::string what) const {
@@ -141,6 +143,7 @@ struct builder {
     auto* v = mem.params ? result_of(*mem.params, "command") : nullptr;
     if (!v)
       return unit{};
+    is_command_string = v->as<std::string>() != nullptr;
     if (auto* list = v->as<std::vector<std::string>>())
       job.argv = *list;
     else if (auto* line = v->as<std::string>())
@@ -417,6 +420,8 @@ result<launch_job> make_job(const step_memory& mem, const engine_options& option
                                          mem.state.executor_pod.has_value(), b.job);
         !ok)
       return b.bad(ok.error().message);
+  if (mem.definition().type == model::step_type::shell && has_fail_fast_code(mem))
+    use_strict_shell(b.job, b.is_command_string);
   b.external_id();
   set_call_variables(b.job.env, mem.state.call);
   set_driver_variables(b.job.env, mem);

@@ -11,8 +11,8 @@ struct descriptor;
 namespace tutti::engine {
 
 /// What an executor needs to run a step as a process, from its evaluated parameters:
-/// `command` (text for `/bin/sh -c`, or a list = argv) or `script` (text, run by `interpreter`,
-/// default `/bin/sh`), `env` (STRING_MAP), `working_dir`; `node_labels` (STRING_MAP, or
+/// `command` (text for the default shell, or a list = argv) or `script` (text, run by `interpreter`
+/// or by that shell), `env` (STRING_MAP), `working_dir`; `node_labels` (STRING_MAP, or
 /// STRING_ARRAY of `key=value` and words) and `job_memory_mb` (LONG) say on which nodes. All other
 /// parameters of the step and of the workflow reach the process as environment (where the name
 /// allows it) and as a JSON file. A notebook step runs `papermill` in place of a command. Error:

@@ -1,5 +1,7 @@
 #include "runtime/engine/rules/job/variables.hpp"
 
+#include "runtime/base/command_words.hpp"
+
 #include <algorithm>
 #include <array>
 #include <cctype>
@@ -41,6 +43,34 @@ bool text_reads_variable(std::string_view text, std::string_view name) {
   return false;
 }
 
+/// Whether the first program of a simple command runs no other code, and reads no unnamed variable.
+bool starts_standard_tool(std::string_view command) {
+  constexpr std::string_view keywords = " ! { } do done elif else fi if then until while ";
+  constexpr std::string_view tools
+    = " : [ [[ basename cat cd cp cut date dirname echo exit false for grep gzip head ls mkdir mv "
+      "printf pwd rm seq set sleep sort tail tee test touch tr true uniq wc ";
+  for (const auto& word : command_words(command)) {
+    const auto is_assignment = word.find('=') != std::string::npos;
+    if (!is_assignment && keywords.find(" " + word + " ") == std::string_view::npos)
+      return word.starts_with('#') || tools.find(" " + word + " ") != std::string_view::npos;
+  }
+  return true;
+}
+
+/// Splits inside quotes too, which can only turn up more words that are no standard tools.
+bool starts_only_standard_tools(std::string_view script) {
+  if (script.find("${!") != std::string_view::npos)
+    return false;
+  for (std::size_t start = 0; start < script.size();) {
+    const auto end = std::min(script.find_first_of("\n;|&(`", start), script.size());
+    const auto is_redirection = start >= 2 && script.substr(start - 2, 2) == ">&";
+    if (!is_redirection && !starts_standard_tool(script.substr(start, end - start)))
+      return false;
+    start = end + 1;
+  }
+  return true;
+}
+
 } // namespace
 
 bool environment_budget::take(std::string_view name, std::string_view value) {
@@ -69,10 +99,25 @@ bool reads_variable(const launch_job& job, std::string_view name) {
                         [&](const auto& x) { return text_reads_variable(x, name); });
 }
 
+bool can_omit_variable(const launch_job& job, std::string_view name) {
+  auto code = job.script;
+  for (const auto& argument : job.argv)
+    code.append(" ").append(argument);
+  if (reads_variable(job, name))
+    return false;
+  if (code.find("TUTTI_PARAMS") != std::string::npos)
+    return true;
+  if (!job.env.contains("TUTTI_SHELL_START"))
+    return false;
+  return starts_only_standard_tools(job.script.empty() ? job.argv.back() : job.script);
+}
+
 std::string unset_variable_note(const std::string& name) {
   return "Param [" + name
          + "] is too long for an environment variable (128 KiB each, 768 KiB together); read it "
-           "from the file $TUTTI_PARAMS";
+           "from the file $TUTTI_PARAMS. If the step's programs do not read that variable, set "
+           "env: {"
+         + name + ": \"\"}";
 }
 
 } // namespace tutti::engine

@@ -24,6 +24,10 @@ void add_default_variables(launch_job& job, const model::string_map& variables);
 /// Whether the script or command of a job visibly reads an environment variable.
 bool reads_variable(const launch_job& job, std::string_view name);
 
+/// Whether the job can do without the variable of a param. Any program may read a variable, so that
+/// is certain only if the job's code reads `$TUTTI_PARAMS` instead, or starts only standard tools.
+bool can_omit_variable(const launch_job& job, std::string_view name);
+
 /// Tells the user that a param is no variable, and what to do.
 std::string unset_variable_note(const std::string& name);
 

@@ -16,7 +16,7 @@ const param_spec& kubernetes_param() {
       {.name = "command", .type = param_type::string_array, .help = "As in a pod specification"},
       {.name = "args", .type = param_type::string_array, .help = "As in a pod specification"},
       {.name = "entrypoint",
-       .help = "A string for `/bin/sh -c`, instead of `command` and `args`",
+       .help = "A string for a shell, instead of `command` and `args`",
        .in_form = false},
       {.name = "env",
        .type = param_type::string_map,

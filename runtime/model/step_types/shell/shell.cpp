@@ -57,11 +57,11 @@ descriptor describe() {
                      .help = "Whether `${name}` is also replaced in the file"}}},
        {.name = "command",
         .type = std::nullopt,
-        .help = "A string for `/bin/sh -c`, or a list of the program and its arguments",
+        .help = "A string for the default shell, or a list of the program and its arguments",
         .in_form = false},
        {.name = "interpreter",
         .help = "The program that runs the script, with any options. Default: the script's `#!` "
-                "line, or `/bin/sh`",
+                "line, or `bash -euo pipefail`",
         .in_form = false}},
     .validate = validate,
     .pod = pod_support::executor,

@@ -10,6 +10,7 @@
 #include "runtime/engine/rules/job/notebook.hpp"
 #include "runtime/engine/rules/job/process_spec.hpp"
 #include "runtime/engine/rules/job/resource_request.hpp"
+#include "runtime/engine/rules/job/strict_shell.hpp"
 #include "runtime/engine/rules/job/variables.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
@@ -95,9 +96,12 @@ void process_executor::send_launch(bool again, bool first) {
     return;
   }
   for (const auto& name : unset) {
-    if (reads_variable(*job, name))
+    if (has_fail_fast_code(mem_) ? !can_omit_variable(*job, name) : reads_variable(*job, name))
       return attempt_.fail_at_once(unset_variable_note(name));
-    attempt_.note(model::log_level::warn, unset_variable_note(name));
+    attempt_.note(model::log_level::info,
+                  "Param [" + name
+                    + "] is too long for an environment variable, and is only in "
+                      "the file $TUTTI_PARAMS");
   }
   add_default_variables(*job, attempt_.parent_ids());
   add_default_variables(*job, built_in_variables(mem_, ctx_));

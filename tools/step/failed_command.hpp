@@ -1,0 +1,20 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace tutti::step {
+
+struct failed_command {
+  /// The job's last error line, with the place, the command and the remedy if its shell names them.
+  std::string message{};
+  /// What the job itself has printed up to its failure.
+  std::string_view output{};
+};
+
+/// Reads the end of a failed job's standard error. When a command fails, the default shell
+/// (runtime/engine/rules/job/strict_shell.cpp) prints `tutti: exit code N in PLACE: COMMAND`.
+/// @pre secrets are masked
+failed_command read_failed_command(std::string_view error_log, int exit_code);
+
+} // namespace tutti::step
