@@ -8,6 +8,7 @@ import pytest
 from harness import PATIENCE
 from place_programs import LAYOUTS, compare, push_file, write
 from projects import BOTH_MODES
+from test_project import make_wheel
 
 from tutti._project.env_file import parse_env_file
 from tutti._project.export import export
@@ -28,6 +29,35 @@ def test_two_runs_equal_those_of_the_undecorated_code(tmp_path, monkeypatch, see
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("COLOR", "red")
     compare(tmp_path, layout, seed, is_dynamic=seed % 3 == 2)
+
+
+@pytest.mark.parametrize("is_inline", [True, False])
+def test_declared_packages_are_added_if_the_users_python_lacks_them(here, is_inline):
+    make_wheel(Path("wheels"))
+    wheel = "wheels/tinydep-1.0-py3-none-any.whl"
+    metadata = f"""# /// script
+# dependencies = ["tinydep"]
+# [tool.uv.sources]
+# tinydep = {{path = "{wheel}"}}
+# ///
+"""
+    source = """import subprocess, sys
+import pytest, tinydep, tutti
+
+@tutti.step
+def greet() -> str:
+    return subprocess.check_output([sys.executable, "-c", "import tinydep; print(tinydep.GREETING)"], text=True)
+
+@tutti.workflow(id="declared")
+def main() -> str:
+    return greet()
+"""
+    Path("declared.py").write_text(metadata * is_inline + source)
+    if not is_inline:  # An installed package stays, whatever its version.
+        Path("requirements.txt").write_text("-r more.txt\npytest==0.0.1\n")
+        Path("more.txt").write_text(f"--no-index\n./{wheel}\n")
+    push_file(here, "declared.py")
+    assert here.start("declared").result(PATIENCE) == "locked\n"
 
 
 @BOTH_MODES

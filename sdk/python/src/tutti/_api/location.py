@@ -26,6 +26,12 @@ _LIBRARIES = tuple(
 )
 
 
+def add_library_directory(directory: str) -> None:
+    """For installed packages that were added to the import path after the start."""
+    global _LIBRARIES  # noqa: PLW0603
+    _LIBRARIES = (*_LIBRARIES, os.path.normcase(directory) + os.sep)
+
+
 def is_package_file(path: str) -> bool:
     return path.startswith(_PACKAGE)
 

@@ -10,7 +10,7 @@ zip archive with the project's files, the lock of its dependencies, and a copy o
 - Which project, and its settings: `settings`.
 - For code that cannot be loaded without the variables of .env: `env_fallback`.
 - Which libraries several files or pushes share: `leading_imports`, `shared_imports` and `warm_tree`.
-- For a server that runs steps in the user's directory: `in_place`.
+- For a server that runs steps in the user's directory: `in_place` and `declared_packages`.
 
 Everyone who can view a workflow can download its bundle, so likely credentials are left out. The
 same project must give the same bytes, or each push would store a new version.

@@ -61,7 +61,7 @@ from tutti._project.env_fallback import with_env_fallback
 from tutti._project.environment import describe_environment, without_step_packages
 from tutti._project.file_selection import Modules, select_files
 from tutti._project.imports import Imports, scan_imports
-from tutti._project.in_place import bundle_root, layout_file, pushing_in_place
+from tutti._project.in_place import added_packages, bundle_root, layout_file, pushing_in_place
 from tutti._project.layout import ProjectFiles, import_directories
 from tutti._project.loader import load_workflows, split_source
 from tutti._project.local_modules import LOCAL_DIRECTORY, local_modules
@@ -389,7 +389,7 @@ class Bundler:
 
     def _lock(self, root: str, path: str | None, workspace: Workspace | None) -> Lock | None:
         """Returns the lock for the workflow in the file `path`."""
-        if project_directory.push:  # Steps use the active Python.
+        if project_directory.push:  # Steps use the active Python, and `declared_packages`.
             return None
         # Only a script with inline metadata has a lock of its own. Other files share the project's.
         path = path if path and script_metadata(path) is not None else None
@@ -557,7 +557,8 @@ class Bundler:
                 undecided=named.undecided,
             )
         bundle = self._bundles[contents]
-        code.link(root, bundle.sha256, imports.preload)
+        # A warm parent would import the installed version of a package that the script replaces.
+        code.link(root, bundle.sha256, [] if in_place and added_packages(path) else imports.preload)
         # 4. Complete the cache keys, and collect the notices.
         if in_place:
             warnings = [

@@ -13,7 +13,8 @@ import re
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 
-from tutti._api.location import calling_frames, is_user_file
+from tutti._api.location import add_library_directory, calling_frames, is_user_file
+from tutti._project.declared_packages import declared_packages
 from tutti._project.env_file import parse_env_file
 from tutti._project.layout import find_root, import_directories
 from tutti._project.text_files import read_text
@@ -26,6 +27,9 @@ from tutti.errors import TuttiError
 
 _WATCHED_MAX = 1000
 _first: list[str] = []  # The user's directories that precede the installed packages.
+_packages: list[
+    str
+] = []  # The result of `declared_packages` for the imported file, unless it is "".
 _loaded_early: set[str] = set()  # The directories whose .env precedes the shared imports.
 
 
@@ -117,7 +121,12 @@ def prepare_import(path: str) -> str:
     if push.directory not in _loaded_early:
         load_env_file(push.directory)
     name, _first[:] = location_in_place(path := os.path.abspath(path))
-    sys.path[:] = dict.fromkeys([*_first, *sys.path, os.path.dirname(path)])
+    others = [entry for entry in sys.path if entry not in _packages]
+    sys.path[:] = others
+    _packages[:] = filter(None, [declared_packages(path)])
+    for directory in _packages:
+        add_library_directory(directory)
+    sys.path[:] = dict.fromkeys([*_first, *_packages, *others, os.path.dirname(path)])
     sys.argv = [os.path.relpath(path, push.start)]
     return name
 
@@ -167,6 +176,12 @@ def report_reads(paths: Iterable[str]) -> None:
         file.write(b"".join(path + b"\0" for path in added[: max(0, _WATCHED_MAX - len(known))]))
 
 
+def added_packages(path: str | None) -> list[str]:
+    """The directories with the packages that the steps of a file get besides the installed ones."""
+    # A script that pushes its own workflow was not imported by this module.
+    return _packages if _first or not path else list(filter(None, [declared_packages(path)]))
+
+
 def layout_file(root: str, path: str | None, outside: Mapping[str, str]) -> bytes:
     """The content of `LAYOUT_FILE`. `outside` has the bundled names of modules from elsewhere."""
     push = project_directory.push
@@ -185,5 +200,6 @@ def layout_file(root: str, path: str | None, outside: Mapping[str, str]) -> byte
         "last": [entry for entry in entries if entry not in first],
         "argv": [os.path.relpath(path, push.start) if path else ""],
         "outside": outside,
+        "packages": added_packages(path),
     }
     return os.fsencode("\0".join([push.start, root, json.dumps(layout, sort_keys=True)]))

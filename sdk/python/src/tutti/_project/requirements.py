@@ -17,6 +17,7 @@ import re
 import sys
 import tempfile
 import urllib.parse
+from collections.abc import Iterable
 
 from tutti._project.archive import entry_name
 from tutti._project.layout import repository_ancestors
@@ -120,7 +121,7 @@ def _installed_versions() -> str:
     )
 
 
-def _overrides(path: str) -> str:
+def _overrides(path: str, skipped: Iterable[str]) -> str:
     """Returns uv's overrides for the requirements that no node can install.
 
     A package is excluded by a marker that is never true, because the option --excludes needs a
@@ -133,7 +134,7 @@ def _overrides(path: str) -> str:
         for name, source in _CONDA_BUILD.findall(text)
         if not os.path.exists(urllib.parse.unquote(source))
     ]
-    excluded = (*OWN_PACKAGES, *_LAPTOP_PACKAGES, *standard)
+    excluded = (*OWN_PACKAGES, *_LAPTOP_PACKAGES, *standard, *skipped)
     return "\n".join(
         [
             *(f"{name}; python_version < '3'" for name in excluded),
@@ -161,14 +162,40 @@ def _declaring_file(root: str) -> str | None:
     )
 
 
-def _resolve(path: str, root: str, version: str) -> Lock:
+def declared_requirements(root: str) -> list[str]:
+    """The lines of requirements.txt and of the files that it includes, or else the dependencies in
+    pyproject.toml.
+    """
+    if not (path := _declaring_file(root)):
+        return []
+    if os.path.basename(path) != REQUIREMENTS:
+        return list(map(str, project_table(root)["dependencies"]))
+    lines, files = [], [path]
+    for file in files:
+        for line in read_text(file).splitlines():
+            if found := re.match(r"\s*(?:-r|--requirement)[ =]*([^\s:]+)(?:\s|$)", line):
+                included = os.path.normpath(os.path.join(os.path.dirname(file), found[1]))
+                if included not in files:
+                    files.append(included)
+            elif not line.lower().startswith(_LAPTOP_PACKAGES):
+                lines.append(line)
+    return lines
+
+
+def resolve_without(root: str, skipped: Iterable[str]) -> Lock | None:
+    """Resolves the project's requirements for this Python, except the `skipped` packages."""
+    path = _declaring_file(root)
+    return _resolve(path, root, f"3.{sys.version_info.minor}", skipped) if path else None
+
+
+def _resolve(path: str, root: str, version: str, skipped: Iterable[str] = ()) -> Lock:
     directory, source = os.path.split(path)
     with tempfile.TemporaryDirectory() as scratch:
         (output := pathlib.Path(scratch, LOCK_NAME)).write_text(
             _installed_versions(), encoding="utf-8"
         )
         (excluded := pathlib.Path(scratch, "excluded.txt")).write_text(
-            _overrides(path), encoding="utf-8"
+            _overrides(path, skipped), encoding="utf-8"
         )
         resolve = functools.partial(
             run_uv,

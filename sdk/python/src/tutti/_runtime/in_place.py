@@ -17,6 +17,7 @@ from collections.abc import Collection, Iterator
 from importlib.machinery import SourceFileLoader
 from types import CodeType
 
+from tutti._api.location import add_library_directory
 from tutti._files.accesses import log_paths
 from tutti._files.changes import listed
 from tutti._runtime.file_events import Use, content_digest, listeners, listening
@@ -48,6 +49,7 @@ def enter_project_directory() -> None:
     root, bundle = project_directory.of_step(), os.environ.get("TUTTI_BUNDLE", "")
     if is_in_place():
         use_user_modules(root, bundle)
+        _pass_on_packages(bundle)
         yield_to_env_files(os.environ["TUTTI_ENV_FILE_NAMES"].split())
     elif read_layout(bundle):
         raise Fatal(
@@ -56,6 +58,14 @@ def enter_project_directory() -> None:
     elif root:
         project_paths.roots[:] = [root]
         _locate_modules_once()
+
+
+def _pass_on_packages(bundle: str) -> None:
+    """Gives the programs that a step starts the packages that the push has installed."""
+    for directory in json.loads((read_layout(bundle) or [""])[-1] or "{}").get("packages", ()):
+        for name, entry in (("PYTHONPATH", directory), ("PATH", f"{directory}/bin")):
+            entries = [entry, *os.environ.get(name, "").split(os.pathsep)]
+            os.environ[name] = os.pathsep.join(dict.fromkeys(filter(None, entries)))
 
 
 _locate_modules_once = functools.cache(project_paths.locate_modules_in_copy)
@@ -70,7 +80,10 @@ def use_user_modules(root: str, bundle: str, *, has_pushed_code: bool = True) ->
         if not bundle or not is_below(path, bundle) or path.endswith("/.tutti/lib")
     ]
     first = layout.get("first", [root, os.path.join(root, "src")])
-    sys.path[:] = dict.fromkeys([*first, *others, *layout.get("last", ())])
+    packages = layout.get("packages", ())
+    sys.path[:] = dict.fromkeys([*first, *packages, *others, *layout.get("last", ())])
+    for directory in packages:
+        add_library_directory(directory)
     sys.argv[:] = layout.get("argv", sys.argv)
     if bundle and has_pushed_code:
         names = {**layout.get("outside", {}), root: ""}
