@@ -286,6 +286,8 @@ def test_credentials_and_caches_stay_out_unless_tuttiignore_includes_them(node, 
         | {".tuttiignore": "\ufeff*.csv\r\n!ca.pem\r\n", ".gitignore": "!.env\n"},
     )
     assert packed_names(node, tmp_path) == {"main.py", "ca.pem", ".tuttiignore", ".gitignore"}
+    (tmp_path / "code/.tuttiignore").write_text("*.csv\r\n", encoding="utf-16")
+    assert "save it as UTF-8" in push_project(node, tmp_path, code=None).stderr
 
 
 def test_each_entry_of_the_shared_exclusion_list_is_left_out(node, tmp_path):

@@ -139,6 +139,9 @@ def test_only_tuttiignore_can_include_a_file_that_looks_private(tmp_path):
         "small.csv",
     ]
     assert list(map(os.path.basename, files.left_out)) == [".env", "key.pem"]
+    (tmp_path / ".tuttiignore").write_text("*.csv\r\n", encoding="utf-16")
+    with pytest.raises(tutti.TuttiError, match="save it as UTF-8"):
+        list_files(str(tmp_path))
 
 
 def test_a_push_from_the_client_names_what_it_leaves_out(node, tmp_path):

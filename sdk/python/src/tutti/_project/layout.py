@@ -20,6 +20,7 @@ from tutti._project.ignore import IgnoreRules
 from tutti._project.lock import script_metadata
 from tutti._project.project_file import ProjectSettings, has_project_file, read_project
 from tutti._values.names import module_of_file
+from tutti.errors import TuttiError
 
 # A copy of config/bundle_exclusions.json.
 _EXCLUSIONS = json.loads(pathlib.Path(__file__).with_name("bundle_exclusions.json").read_bytes())
@@ -102,7 +103,11 @@ def _lines(directory: str, name: str) -> list[str]:
     if not os.path.isfile(path := os.path.join(directory, name)):
         return []
     with open(path, encoding="utf-8-sig", errors="replace") as file:
-        return file.read().splitlines()
+        text = file.read()
+    # PowerShell writes UTF-16. No rule would match, so the files that it lists would be uploaded.
+    if name == ".tuttiignore" and "\0" in text:
+        raise TuttiError(f"cannot read {path}: it is not UTF-8 text; save it as UTF-8")
+    return text.splitlines()
 
 
 def _with_ignore_files(rules: _Rules, directory: str) -> _Rules:

@@ -36,7 +36,12 @@ record IgnoreRules(List<Rule> rules) {
     if (Files.size(file) > FILE_BYTES_MAX) {
       throw new DefinitionException("the ignore file " + file + " exceeds 1 MiB");
     }
-    return with(directory, new String(Files.readAllBytes(file), StandardCharsets.UTF_8).replaceFirst("^\uFEFF", "").lines().toList());
+    String text = new String(Files.readAllBytes(file), StandardCharsets.UTF_8);
+    // PowerShell writes UTF-16. No rule would match, so the files that it lists would be uploaded.
+    if (name.equals(".tuttiignore") && text.indexOf(0) >= 0) {
+      throw new DefinitionException("cannot read " + file + ": it is not UTF-8 text; save it as UTF-8");
+    }
+    return with(directory, text.replaceFirst("^\uFEFF", "").lines().toList());
   }
 
   IgnoreRules with(Path directory, List<String> lines) {
