@@ -18,6 +18,7 @@ import posixpath
 import re
 import sys
 import tarfile
+from collections.abc import Iterator
 from typing import Any
 
 from metaflow.decorators import flow_decorators
@@ -29,8 +30,10 @@ from metaflow.user_configs.config_options import ConfigInput
 from metaflow.util import get_username
 
 from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, build_bundle
+from tutti._project.file_selection import Modules, select_files
 from tutti._project.layout import find_root
 from tutti._project.lock import LOCK_NAME, export_lock
+from tutti._project.tracking import Tracking, summarized
 
 from . import compute
 from .steps import BOOTSTRAP_MODULE, Json, retry_counts
@@ -73,6 +76,37 @@ _PRIVATE_SETTINGS = (
     "S3_VERIFY_CERTIFICATE",
     "AWS_SECRETS_MANAGER_DEFAULT_ROLE",
 )
+
+
+class _SelectedPackage(MetaflowPackage):  # type: ignore[misc]
+    """Of the files that Metaflow takes from the flow's directory by their suffix, it has those that
+    any bundle would have. Outside Git, the suffix counts as naming them.
+    """
+
+    def __init__(self, state: Any) -> None:
+        flow_file = os.path.abspath(sys.argv[0])
+        self._directory = os.path.join(os.path.dirname(flow_file), "")
+        loaded = {getattr(module, "__file__", None) or "" for module in list(sys.modules.values())}
+        sources = {flow_file, *(file for file in loaded if file.startswith(self._directory))}
+        root = os.path.dirname(flow_file)
+        self._modules = Modules(sources, [root, *sys.path], [root])
+        listed = select_files(root, Tracking(), self._modules, project=find_root(flow_file))
+        self._included = set(listed.included)
+        self.left_out: set[str] = set()
+        # This starts the thread that packs the files.
+        super().__init__(state.flow, state.environment, state.echo, suffixes=state.package_suffixes)
+
+    def _user_code_tuples(self) -> Iterator[tuple[str, str]]:
+        for path, name in super()._user_code_tuples():
+            if (
+                path in self._included
+                or path in self._modules
+                or name in getattr(self, "_user_content_from_addl", ())  # A decorator names it.
+                or not path.startswith(self._directory)
+            ):
+                yield path, name
+            else:
+                self.left_out.add(name)
 
 
 def _configured_settings() -> dict[str, str]:
@@ -195,15 +229,19 @@ def build(state: Any, settings: Json, production_token: str, lock: bytes | None)
     """`state` is the object that Metaflow passes to its commands."""
     steps = {node.name: _step_settings(state, node) for node in state.graph}
     compute.skip_client_checks(state.flow)
-    package = MetaflowPackage(
-        state.flow, state.environment, state.echo, suffixes=state.package_suffixes
-    )
+    package = _SelectedPackage(state)
     with tarfile.open(fileobj=io.BytesIO(package.blob)) as archive:
         files = {
             posixpath.normpath(member.name): file.read()
             for member in archive
             if (file := archive.extractfile(member))
         }
+    if package.left_out:
+        state.echo(
+            f"The code package lacks {summarized(package.left_out)}, which are untracked or ignored, or may hold "
+            "credentials. To include one, add the line !NAME to .tuttiignore.",
+            indent=True,
+        )
     settings = settings | {
         "flow_name": state.flow.name,
         "flow_file": os.path.basename(sys.argv[0]),
