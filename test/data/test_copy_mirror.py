@@ -281,6 +281,17 @@ def test_a_file_of_changes_does_not_delete_most_rows(copy, target, table):
     assert (report["deleted_row_count"], target.rows(table, "id")) == (3, list("345678"))
 
 
+@pytest.mark.sample(target=["sqlite", "delta"])
+def test_only_a_file_with_unchanged_rows_deletes_rows(copy, target, table):
+    place = target.place(table)
+    copy(orders_file(copy, range(10), day=1), place, **MIRROR)
+    assert copy(orders_file(copy, range(7), day=1), place, **MIRROR)["deleted_row_count"] == 3
+    assert "newer than the cursor" in copy.error(
+        orders_file(copy, range(4), day=2), place, **MIRROR
+    )
+    assert len(target.rows(table)) == 7
+
+
 @pytest.mark.parametrize("settings", [MIRROR, MERGE | {"delete_missing": True}])
 @pytest.mark.parametrize(
     ("count", "deleted_count", "is_rejected"),

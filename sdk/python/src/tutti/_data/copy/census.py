@@ -48,6 +48,8 @@ class Census:
     expected_count: int = 0
     # With `rows`: the keys from the start of the cursor on, to find those that are repeated.
     expected_keys: Rows | None = None
+    # With `rows`: the source is a file without any row that earlier loads have copied.
+    has_only_changes: bool = False
 
     @property
     def needs_target_count(self) -> bool:
@@ -151,10 +153,14 @@ def of_all_rows(rows: Rows, columns: list[Column], settings: Settings) -> Census
 
 
 def check_deletion(
-    deleted_count: int, count_target: Callable[[], int], target_name: str, settings: Settings
+    deleted_count: int,
+    count_target: Callable[[], int],
+    target_name: str,
+    settings: Settings,
+    census: Census,
 ) -> None:
-    """Fails if `copy.delete_missing` would delete more than half of the target's rows, unless the
-    step may empty it. Each target calls this before it changes any row.
+    """Fails if `copy.delete_missing` would delete more than half of the target's rows, or the rows
+    that a file of changes omits, unless the step may empty it. Each target calls this before it changes any row.
     """
     if settings.allow_empty or deleted_count <= _UNCHECKED_DELETIONS_MAX:
         return
@@ -162,6 +168,12 @@ def check_deletion(
         raise DataError(
             f"copy.delete_missing would delete {deleted_count:,} of the {_rows(count)} of {target_name}, because the source "
             f"lacks their keys. No row was changed. {_DELETION_ADVICE}"
+        )
+    if census.has_only_changes:
+        raise DataError(
+            f"copy.delete_missing would delete {_rows(deleted_count)} of {target_name}, but all rows of the file are newer "
+            f"than the cursor, as in a file of changes. No row was changed. {_DELETION_ADVICE}. If each export renews "
+            "the cursor's column in all rows, remove copy.cursor"
         )
 
 

@@ -38,7 +38,12 @@ def take(source: Rows, increment: Increment, settings: Settings, floor: Floor | 
     if floor is None or any(read.columns[index].is_added for index in key):
         counted = census.of_all_rows(rows, rows.columns, settings)
         keys = increment.from_start(read).select(key)
-        return dataclasses.replace(counted, expected_count=_length(keys), expected_keys=keys)
+        return dataclasses.replace(
+            counted,
+            expected_count=_length(keys),
+            expected_keys=keys,
+            has_only_changes=bool(settings.source.path) and increment.is_all_newer(read),
+        )
     needed = list(dict.fromkeys([*key, increment.column_index(read)]))
     all_rows, key = _all_rows_of(read.select(needed), settings), list(range(len(key)))
     counted = census.of_all_rows(all_rows.select(key), rows.columns, settings)

@@ -246,6 +246,20 @@ class Increment:
 
         return dataclasses.replace(resolved, batches=batches)
 
+    def is_all_newer(self, resolved: Rows) -> bool:
+        """Whether an earlier load has stored a cursor, and each row is above it. It takes rows from
+        `selection.resolve`.
+        """
+        if self._before is None or not self.value or not any(map(len, resolved.batches())):
+            return False
+        column = self._column(resolved)
+        kind = _arrow_type(column.columns[0])
+        stored = self._scalar(self.value, "stored value", column.columns[0].type, kind)
+        return all(
+            pc.greater(cast(column, batch, 0, kind), stored).true_count == len(batch)
+            for batch in column.batches()
+        )
+
     def new_columns(self, source: Rows) -> list[int]:
         """Returns the positions of the source's columns that this load writes, and earlier ones did
         not.

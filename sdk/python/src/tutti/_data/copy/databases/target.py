@@ -58,7 +58,7 @@ def write(
                 tally.target = datasets.table(database, location.table, location.connection)
             table.kept_keys = _kept_keys(table, census, settings)
             table.check_deletion = lambda count: check_deletion(
-                count, table.count, f"the table {table.name}", settings
+                count, table.count, f"the table {table.name}", settings, census
             )
             store = (
                 open_store(database, location.table)

@@ -49,7 +49,7 @@ def find(table: LakeTable, census: Census, plan: Plan, settings: Settings) -> tu
     )
     if not len(missing):
         return None, 0
-    check_deletion(len(missing), lambda: len(stored), f"the table {table.name}", settings)
+    check_deletion(len(missing), lambda: len(stored), f"the table {table.name}", settings, census)
     first_positions = missing.group_by(names).aggregate([("position", "min")])["position_min"]
     return stored.take(first_positions).combine_chunks(), len(missing)
 
