@@ -265,6 +265,25 @@ def test_responses_stay_the_same_and_unfinished_work_continues(release, source, 
             assert statuses == [200, 403]
 
 
+def test_a_rollback_restores_the_versions_that_a_release_has_deployed(tmp_path, clock):
+    def definitions():
+        return [
+            node.get("/workflows/bank.load/versions/active")["workflow"],
+            node.get("/job-templates/bank.purge")["definition"],
+        ]
+
+    with Recording("0.6.0", tmp_path, clock).serve(60) as node:
+        first = node.get("/workflows/bank.load/versions/1")["workflow"]
+        second = definitions()
+        node.tutti("deployment", "rollback", "bank", 1)
+        restored = definitions()
+        assert restored[0]["steps"] == first["steps"] != second[0]["steps"]
+        assert restored[1] != second[1]
+        node.tutti("deployment", "rollback", "bank", 2)
+        assert definitions() == second
+        assert (start(node, "bank.ledger"), final_status(node, "bank.load", 3)) == (3, "SUCCEEDED")
+
+
 @pytest.mark.parametrize("release", RELEASES)
 def test_a_stopped_cluster_opens_without_a_member_which_follows_later(release, tmp_path, clock):
     recording = ClusterRecording(release, tmp_path, clock)
