@@ -1,7 +1,5 @@
 #include "runtime/cron/data_interval.hpp"
 
-#include "runtime/model/durations.hpp"
-
 #include <algorithm>
 
 namespace tutti::cron {
@@ -52,8 +50,13 @@ result<data_interval> interval_of_run(trigger source, std::int64_t run_ms) {
   const auto times = TUTTI_TRY(make_schedule(source, {}, run_ms));
   const auto end = latest_time(times, run_ms);
   if (source.kind == trigger_kind::interval) {
-    const auto length = TUTTI_TRY(model::parse_duration_ms(source.interval.value_or("")));
-    return data_interval{.start = end.value_or(run_ms) - length, .end = end.value_or(run_ms)};
+    const auto length = times.interval_ms();
+    const auto start = end.value_or(run_ms) - length;
+    // A clock change can move the times of an interval that has a zone.
+    const auto moved = end && source.timezone ? times.extended_to_past().next(start - length / 2)
+                                              : std::nullopt;
+    return data_interval{.start = moved && moved < end ? *moved : start,
+                         .end = end.value_or(run_ms)};
   }
   const auto start = end ? latest_time(times, *end - 1) : std::nullopt;
   if (!start)

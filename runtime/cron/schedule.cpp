@@ -17,6 +17,8 @@ namespace tutti::cron {
 
 namespace {
 
+constexpr std::int64_t schedule_day_ms = 86'400'000;
+
 struct named_cron {
   std::string_view name; ///< upper case
   std::string_view cron;
@@ -201,6 +203,11 @@ result<schedule> make_schedule(const trigger& x, std::string_view workflow_id,
       return ms.error();
     out.interval_ms_ = *ms;
     out.start_ms_ = x.start_ms.value_or(subscribed_ms);
+    if (x.timezone && *ms % schedule_day_ms == 0) {
+      out.zone_ = TUTTI_TRY(find_zone(*x.timezone));
+      const auto start_s = std::clamp<std::int64_t>(out.start_ms_ / 1000, 0, end_of_time_s);
+      out.start_offset_s_ = out.zone_.span_at(start_s).offset_s;
+    }
   } else {
     auto parsed = expression_of(x);
     if (!parsed)
@@ -259,6 +266,26 @@ std::optional<std::int64_t> schedule::next_undelayed(std::int64_t after_ms) cons
     after_ms = *not_before_ms_ - 1;
   if (interval_ms_ == 0)
     return business_days_ ? next_on_business_day(after_ms) : next_match(expression_, after_ms);
+  if (!start_offset_s_)
+    return next_multiple(after_ms);
+  // A clock change may have moved an earlier multiple past `after_ms`.
+  auto time = next_multiple(after_ms - schedule_day_ms / 2);
+  while (time && on_its_date(*time) <= after_ms)
+    time = next_multiple(*time);
+  return time ? std::optional{on_its_date(*time)} : std::nullopt;
+}
+
+std::int64_t schedule::on_its_date(std::int64_t time_ms) const {
+  const auto epoch_s = time_ms / 1000;
+  if (epoch_s <= 0 || epoch_s >= end_of_time_s)
+    return time_ms;
+  const auto local_s = epoch_s + *start_offset_s_;
+  if (wall_time_at(zone_, epoch_s).local_s / 86'400 == local_s / 86'400)
+    return time_ms;
+  return find_wall_time(zone_, local_s, *start_offset_s_).epoch_s() * 1000 + time_ms % 1000;
+}
+
+std::optional<std::int64_t> schedule::next_multiple(std::int64_t after_ms) const {
   if (after_ms < start_ms_)
     return start_ms_;
   std::int64_t out = start_ms_;
@@ -276,6 +303,23 @@ std::optional<std::int64_t> schedule::next(std::int64_t after_ms, delay_rule rul
   if (not_after_ms_ && out > not_after_ms_)
     return std::nullopt;
   return out ? std::optional{*out + delay_ms} : std::nullopt;
+}
+
+bool schedule::is_scheduled_time(std::int64_t time_ms) const {
+  const auto delayed_ms = time_ms + delay_s_ * 1000;
+  return next(delayed_ms - 1) == delayed_ms;
+}
+
+std::int64_t schedule::period_start(std::int64_t time_ms) const {
+  const auto offset_ms = start_offset_s_ ? zone_.span_at(time_ms / 1000).offset_s * 1000 : 0;
+  return (time_ms + offset_ms) / interval_ms_ * interval_ms_;
+}
+
+schedule schedule::extended_to_past() const {
+  auto out = *this;
+  if (interval_ms_ != 0)
+    out.start_ms_ %= interval_ms_;
+  return out;
 }
 
 schedule schedule::unbounded() const {

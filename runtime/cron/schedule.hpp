@@ -65,6 +65,10 @@ enum class delay_rule : std::uint8_t {
 };
 
 /// A trigger that is ready to be asked.
+///
+/// An interval ignores clock changes, with one exception. If it has whole days, and a clock change
+/// would move a run to another local date, that run keeps the local time of the start. Otherwise
+/// one date would run twice, and another never.
 class schedule {
 public:
   /// The first run after the instant, delay included.
@@ -73,6 +77,19 @@ public:
 
   /// Seconds by which every run is late; 0 without `fuzzy_max_delay`.
   std::int64_t delay_s() const { return delay_s_; }
+
+  /// Whether it has a run for this time, which is without the delay.
+  bool is_scheduled_time(std::int64_t time_ms) const;
+
+  /// 0 for a cron expression.
+  std::int64_t interval_ms() const { return interval_ms_; }
+
+  /// Names the period of this time, if time is divided into intervals from 1970 on. Intervals of
+  /// whole days follow the local date. @pre `interval_ms() != 0`
+  std::int64_t period_start(std::int64_t time_ms) const;
+
+  /// The same, but an interval also has times before its start.
+  schedule extended_to_past() const;
 
   /// Whether the clock of its zone does not change in this period, nor within two days of it.
   bool has_fixed_offset(std::int64_t from_ms, std::int64_t until_ms) const;
@@ -85,6 +102,8 @@ private:
                                         std::int64_t subscribed_ms);
 
   std::optional<std::int64_t> next_undelayed(std::int64_t after_ms) const;
+  std::optional<std::int64_t> next_multiple(std::int64_t after_ms) const;
+  std::int64_t on_its_date(std::int64_t time_ms) const;
   std::optional<std::int64_t> next_match(const expression& times, std::int64_t after_ms) const;
   std::optional<std::int64_t> next_on_business_day(std::int64_t after_ms) const;
 
@@ -93,6 +112,8 @@ private:
   zone zone_;
   std::int64_t start_ms_ = 0;
   std::int64_t interval_ms_ = 0; ///< 0 = by the expression
+  /// Of the zone at the start, for an interval of whole days that has a zone.
+  std::optional<std::int64_t> start_offset_s_;
   std::int64_t delay_s_ = 0;
   bool run_in_gap_ = false;
   bool wall_clock_ = false;

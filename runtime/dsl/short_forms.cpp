@@ -129,6 +129,8 @@ void check_cron(json::object& trigger, const node& text, const node& x, const pa
 /// Makes the trigger an interval, and permits one that is shorter than the usual minimum.
 void check_interval(json::object& trigger, const node& every) {
   trigger["type"] = "INTERVAL";
+  if (const auto* zone = trigger.if_contains("timezone"); zone && *zone != "UTC")
+    trigger["local_dates"] = true;
   const auto ms = model::whole_duration_ms(every.text);
   if (!trigger.contains("every_minute") && ms && *ms < cron::run_distance_min_ms)
     trigger["every_minute"] = true;
@@ -164,19 +166,18 @@ json::value schedule_item(const node& x, const path& where, const form_context& 
   return trigger;
 }
 
-/// An interval has no time zone: it only uses one to read `start` and `end`.
+/// In Maestro's `time_triggers`, an interval uses a time zone only to read its `start`.
 void warn_about_unused_zones(const node& triggers, const path& where, const form_context& ctx) {
-  constexpr auto text
-    = "timezone has no effect on an interval, which is counted from the push and has "
-      "its dates in UTC; for a local time of day, use a cron schedule";
+  constexpr auto text = "timezone has no effect on an interval in time_triggers, as in Maestro; "
+                        "write schedule with every instead";
   // The workflow's `timezone` counts as unused until a use is found: `due`, a reference to it as a
-  // param, a cron trigger, or an interval with a `start` or `end`.
+  // param, a cron trigger, or an interval with a `start` or `local_dates`.
   const auto* unused = ctx.map.find("due") || ctx.in.mentioned.contains("timezone")
                          ? nullptr
                          : ctx.map.find("timezone");
   auto has_interval = false;
   for (const auto& item : one_or_many(triggers)) {
-    if ((!item.find("every") && !item.find("interval")) || item.find("start") || item.find("end"))
+    if (!item.find("interval") || item.find("start") || item.find("local_dates"))
       unused = nullptr;
     else if (const auto* own = item.find("timezone"); own && own->value.text != "UTC")
       ctx.in.out.hint(own->at(), where, text);
@@ -366,7 +367,6 @@ json::value read_schedule(const node& x, const path& where, const form_context& 
   else
     for (const auto& item : one_or_many(x))
       all.push_back(schedule_item(item, x.items.empty() ? where : path{where, all.size()}, ctx));
-  warn_about_unused_zones(x, where, ctx);
   return all;
 }
 

@@ -36,7 +36,7 @@ model::param system_param(const params::system_default& x, const run_view& view)
   made.evaluated_result = x.derive(facts_of(*view.run), nullptr);
   made.evaluated_time = view.run->spec.create_time;
   made.source = model::param_source::system_default;
-  auto of_before = !view.run->loop && !view.run->spec.is_child && view.run->spec.run_ts != 0;
+  auto of_before = !view.run->loop && !view.run->spec.is_child && view.run->spec.run_ts != 0 && (view.run->spec.run_id > 1 || view.run->spec.single_step);
   if (!is_handed_on(view) && !of_before)
     return made;
   // A restart takes over what the run before had evaluated, a child what its parent had.

@@ -216,13 +216,13 @@ private:
     }
   }
 
-  /// Unlike in `schedule`, the zone does not apply to `start` either.
   void warn_about_interval_zone(boost::json::object& trigger, const path& where) const {
     const auto* zone = present_member(trigger, "timezone");
-    if (zone != nullptr && *zone != "UTC" && present_member(trigger, "interval") != nullptr)
+    if (zone != nullptr && *zone != "UTC" && present_member(trigger, "interval") != nullptr
+        && present_member(trigger, "local_dates") == nullptr)
       in_.out.hint(unknown_place, path{where, "timezone"},
-                   "timezone has no effect on an interval, which has its dates in UTC; for a local "
-                   "time of day, use a cron trigger");
+                   "timezone has no effect on an interval in time_triggers, as in Maestro; write "
+                   "schedule with every instead");
   }
 
   void expand_duration(boost::json::value& value, const path& where) const {

@@ -57,7 +57,7 @@ struct backfill_time {
   /// Identifies the time, whatever the jitter or the phase of its trigger. Positive, and within one
   /// period of `run_ts`.
   std::int64_t key = 0;
-  time_ms run_ts = 0;
+  time_ms run_ts = 0;  ///< when the trigger fires, jitter included
   std::string label{}; ///< the day, or the local time
   std::string timezone{};
   std::string request_id{};
@@ -68,6 +68,10 @@ struct backfill_time {
   std::int64_t time_trigger = 0; ///< as in `start_run`
   /// The keys of `start_on`, as an event has set them for this date. Protocol 6.
   std::optional<model::param_map> event_params{};
+  time_ms delay_ms = 0; ///< the jitter
+
+  /// The RUN_TS of its run.
+  time_ms scheduled_time() const { return run_ts - delay_ms; }
 
   bool operator==(const backfill_time&) const = default;
 
@@ -80,7 +84,8 @@ struct backfill_time {
                       field(7, "instance_id", &Self::instance_id),
                       field(8, "run_id", &Self::run_id), field(9, "launched", &Self::launched),
                       field(370, "time_trigger", &Self::time_trigger),
-                      field(960, "event_params", &Self::event_params));
+                      field(960, "event_params", &Self::event_params),
+                      field(1810, "delay_ms", &Self::delay_ms));
   }
 };
 

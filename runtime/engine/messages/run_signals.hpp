@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/run_date.hpp"
 #include "runtime/model/signal.hpp"
 
 namespace tutti::engine {
@@ -33,6 +34,8 @@ struct run_signals {
   /// empty, the run gets those of the initiator's `signal_id_map`.
   std::vector<signal_event_ref> events{};
   bool has_omitted_events = false; ///< there were too many, so `events` has only the newest
+  /// The latest date of the runs that have sent the events of the match. Protocol 8.
+  std::optional<run_date> date{};
 
   bool operator==(const run_signals&) const = default;
 
@@ -42,7 +45,8 @@ struct run_signals {
                       model::field(2, "by_name", &Self::by_name),
                       model::field(330, "chain", &Self::chain),
                       model::field(670, "events", &Self::events),
-                      model::field(677, "has_omitted_events", &Self::has_omitted_events));
+                      model::field(677, "has_omitted_events", &Self::has_omitted_events),
+                      model::field(1810, "date", &Self::date));
   }
 };
 

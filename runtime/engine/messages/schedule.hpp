@@ -77,6 +77,10 @@ struct due_run {
   time_ms following = 0;    ///< the trigger's next time; 0 = none
   std::string request_id;
   std::optional<std::string> timezone;
+  time_ms delay_ms = 0; ///< the jitter
+
+  /// The RUN_TS of its run.
+  time_ms scheduled_time() const { return time - delay_ms; }
 
   bool operator==(const due_run&) const = default;
 
@@ -86,7 +90,8 @@ struct due_run {
     return field_list(field(1, "trigger", &Self::trigger), field(2, "time", &Self::time),
                       field(3, "following", &Self::following),
                       field(4, "request_id", &Self::request_id),
-                      field(5, "timezone", &Self::timezone));
+                      field(5, "timezone", &Self::timezone),
+                      field(1810, "delay_ms", &Self::delay_ms));
   }
 };
 

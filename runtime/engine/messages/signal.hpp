@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/run_date.hpp"
 #include "runtime/engine/messages/traits.hpp"
 #include "runtime/model/signal.hpp"
 #include "runtime/model/signals/declaration.hpp"
@@ -65,13 +66,14 @@ struct announce_signal {
   /// The top-level run of that step. Another run can announce the same event again.
   std::optional<entity_id> producer{};
   std::vector<std::string> chain{}; ///< `run_signals::chain` of that run
+  std::optional<run_date> date{}; ///< of that run
 
   template <class self = announce_signal>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "what", &self::what), field(2, "request", &self::request),
                       field(3, "by", &self::by), field(330, "producer", &self::producer),
-                      field(331, "chain", &self::chain));
+                      field(331, "chain", &self::chain), field(1810, "date", &self::date));
   }
 };
 
@@ -152,6 +154,7 @@ struct signal_came {
   std::optional<entity_id> producer{}; ///< `stored_signal::producer`
   time_ms replayed_time = 0;           ///< in response to `replay_signal`: when it was announced
   bool is_withdrawal = false;          ///< `stored_signal::is_withdrawal`
+  std::optional<run_date> date{}; ///< `stored_signal::date`
 
   template <class self = signal_came>
   static constexpr auto fields() {
@@ -161,7 +164,7 @@ struct signal_came {
                       field(5, "params", &self::params), field(330, "chain", &self::chain),
                       field(670, "producer", &self::producer),
                       field(650, "replayed_time", &self::replayed_time),
-                      field(960, "is_withdrawal", &self::is_withdrawal));
+                      field(960, "is_withdrawal", &self::is_withdrawal), field(1810, "date", &self::date));
   }
 };
 

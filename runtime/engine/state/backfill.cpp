@@ -108,7 +108,7 @@ start_run backfill_run_request(start_run common, const backfill_time& time) {
   if (time.event_params)
     for (const auto& [name, param] : *time.event_params)
       params->set(name, param);
-  params->set("RUN_TS", model::make_param(model::value{time.run_ts}));
+  params->set("RUN_TS", model::make_param(model::value{time.scheduled_time()}));
   if (!time.timezone.empty() && !params->contains("WORKFLOW_CRON_TIMEZONE"))
     params->set("WORKFLOW_CRON_TIMEZONE", model::make_param(model::value{time.timezone}));
   return common;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/messages/run_date.hpp"
 #include "runtime/engine/state/run_context.hpp"
 
 #include <cstdint>
@@ -10,13 +11,14 @@
 /// The logical date of a run: the day whose data it processes. Days count from 1970-01-01.
 namespace tutti::engine {
 
-struct run_date {
-  std::int64_t run_ts = 0;
-  std::int64_t day = 0; ///< 0 if RUN_TS is outside the years 1970 to 9999
-};
-
 /// The day of RUN_TS in the run's time zone, unless a date param was set to another day.
 run_date run_date_of(const run_spec& spec, const model::workflow& definition);
+
+/// The same for any run, also for the iteration of a loop.
+run_date run_date_of(const run_context& run);
+
+/// The time zone of a run that does not set WORKFLOW_CRON_TIMEZONE; empty = UTC.
+const std::string& default_timezone_of(const run_spec& spec, const model::workflow& definition);
 
 /// Reads `2026-01-31` or `20260131`.
 std::optional<std::int64_t> parse_day(std::string_view date);

@@ -94,6 +94,7 @@ struct run_summary {
   /// Its logical time and its day in the calendar (`run_date`). Both are 0 before protocol 4.
   std::int64_t run_ts = 0;
   std::int64_t day = 0;
+  std::string timezone{}; ///< of that day; empty = UTC, or before protocol 8
   /// The state under which the calendar (`run_day`) counts it; `pending` if it is not counted yet.
   time_state counted_as = time_state::pending;
   std::optional<run_annotation> note{};
@@ -145,7 +146,8 @@ struct run_summary {
       field(1090, "has_project_term", &self::has_project_term),
       field(1655, "limit_key", &self::limit_key),
       field(1656, "limit_concurrency", &self::limit_concurrency),
-      field(1657, "is_set_aside", &self::is_set_aside), field(1680, "waits", &self::waits));
+      field(1657, "is_set_aside", &self::is_set_aside), field(1680, "waits", &self::waits),
+      field(1810, "timezone", &self::timezone));
   }
 };
 

@@ -74,7 +74,7 @@ std::optional<std::string> business_calendar::coverage_warning(std::int64_t firs
   auto period = fmt::format("for {}", day_of_number(day) / 10'000);
   if (is_early || is_late)
     period = is_early ? "before " + iso_date_of(*from) : "after " + iso_date_of(*until);
-  return fmt::format("the calendar{} lists no holidays {}, so they count as business days; add "
+  return fmt::format("the calendar{} lists no holidays {}, so its business days are unknown; add "
                      "them {}{}, and push again",
                      name.empty() ? "" : " [" + name + "]", period,
                      name.empty() ? "to it" : "in tutti.yaml",

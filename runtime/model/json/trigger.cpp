@@ -24,8 +24,10 @@ constexpr std::string_view interval_members[] = {"fuzzy_max_delay", "interval", 
                                                  "type", "every_minute", "catchup", "params",
                                                  "not_before", "not_after",
                                                  "on_holiday", "business_day",
-                                                 "backfill_by_interval_start"};
+                                                 "backfill_by_interval_start", "local_dates"};
 constexpr std::string_view start_name = "start";
+/// Maestro accepts the `timezone` of an interval, and ignores it. With this field, it applies.
+constexpr std::string_view local_dates_name = "local_dates";
 
 names members_of(time_trigger_type type) {
   switch (type) {
@@ -60,6 +62,8 @@ json::value write_json(const time_trigger& x) {
     else
       out[f.name] = write_json(x.*(f.member));
   });
+  if (x.type == time_trigger_type::interval && x.timezone)
+    out[local_dates_name] = true;
   return out;
 }
 
@@ -70,19 +74,21 @@ bool read_json(json_reader& in, const json_place& at, const json::value& x, time
   if (!read_json(in, json_place{at, "type"}, members->at("type"), out.type))
     return false;
   auto allowed = members_of(out.type);
+  auto has_local_dates = false;
   for (const auto& member : *members) {
     auto name = key_of(member);
     json_place here{at, name};
     auto known = std::find(allowed.begin(), allowed.end(), name) != allowed.end();
     auto good = !known ? in.unknown(here, {allowed.begin(), allowed.end()})
+                : name == local_dates_name ? read_json(in, here, member.value(), has_local_dates)
                 : name == start_name
                   ? read_start(in, here, member.value(), out)
                   : read_member(in, here, name, member.value(), out) == member_result::read;
     if (!good)
       return false;
   }
-  if (out.type == time_trigger_type::interval)
-    out.timezone.reset(); // Taken, but without a meaning.
+  if (out.type == time_trigger_type::interval && !has_local_dates)
+    out.timezone.reset();
   return true;
 }
 

@@ -139,7 +139,7 @@ void add_interval_starts(std::vector<backfill_slot>& slots, const model::workflo
         || !triggers[position - 1].backfill_by_interval_start.value_or(false))
       continue;
     slot.interval_start = interval_start_label(cron::trigger_of(triggers[position - 1]),
-                                               slot.time.run_ts, *zone);
+                                               slot.time.scheduled_time(), *zone);
   }
 }
 

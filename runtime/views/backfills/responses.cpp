@@ -67,7 +67,7 @@ void backfill_run_response::describe(response_fields<backfill_run_response>& out
   using self = backfill_run_response;
   out.schema("BackfillRun");
   out.field("time", [](const self& x) { return x.slot->time.label; });
-  out.field("run_ts", [](const self& x) { return x.slot->time.run_ts; });
+  out.field("run_ts", [](const self& x) { return x.slot->time.scheduled_time(); });
   out.field("state", &backfill_run_state);
   const auto interval_start = [](const self& x) { return x.slot->interval_start; };
   out

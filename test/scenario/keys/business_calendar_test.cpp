@@ -141,10 +141,9 @@ TEST_CASE("a week is complete without its holidays, also if one is added later")
   CHECK(w.instances() == 1);
 }
 
-TEST_CASE("a calendar that runs out is reported before, and fails runs with fail_on_warning") {
+TEST_CASE("a calendar that runs out is reported before, and then fails runs") {
   holiday_world w;
-  w.push("calendar: {until: 2023-11-15}\nfail_on_warning: true\nschedule: 0 6 * * *\n"
-         + one_noop());
+  w.push("calendar: {until: 2023-11-15}\nschedule: 0 6 * * *\n" + one_noop());
   CHECK(w.attention() == "calendar");
   w.pass_hours(48);
   CHECK(w.runs(2) == "SUCCEEDED FAILED");

@@ -45,6 +45,8 @@ public:
     TUTTI_TRY(take_record(key));
     if (!key.served() && key.time.instance_id == 0)
       TUTTI_TRY(take_request(key));
+    if (!key.served() && key.time.instance_id == 0)
+      TUTTI_TRY(take_record_of_utc_day(key));
     if (key.served())
       return unit{};
     key.backfill_id = TUTTI_TRY(owners.find_sweeping(key.time));
@@ -154,6 +156,20 @@ private:
     if (!latest)
       return unit{};
     return take_run(key, {.instance_id = known->instance_id, .state = time_state_of(*latest)});
+  }
+
+  /// Covers the times whose run has a record under its date in UTC: runs of releases up to 0.6.0
+  /// with a date key, and of an interval that has since got a time zone.
+  status take_record_of_utc_day(expected_key& key) const {
+    constexpr time_ms day_ms = 86'400'000;
+    const auto utc_midnight = key.time.run_ts / day_ms * day_ms;
+    if (key.record || !key.key || key.key->kind != key_kind::day || key.key->time == utc_midnight)
+      return unit{};
+    auto other = *key.key;
+    other.time = utc_midnight;
+    const auto record = TUTTI_TRY(read_key_record(source.rows, id_, other.id()));
+    const auto* run = record && record->run_ts == key.time.run_ts ? record->current_run() : nullptr;
+    return run ? take_run(key, *run) : status{unit{}};
   }
 
   status take_run(expected_key& key, const key_run& run) const {

@@ -115,14 +115,10 @@ status expected_times::add_source(const model::time_trigger& written, std::int64
                .has_interval_dates = written.backfill_by_interval_start.value_or(false)};
   added.zone = TUTTI_TRY(cron::find_zone(written.timezone.value_or("")));
   added.times = TUTTI_TRY(cron::make_schedule(added.trigger, workflow_id_, 0));
-  if (added.trigger.kind == cron::trigger_kind::interval) {
-    const auto all = added.times.unbounded();
-    const auto first = all.next(-1).value_or(0);
-    added.period = all.next(first).value_or(cron::end_of_time_s * 1000) - first;
-  }
+  added.period = added.times.interval_ms();
   if (added.is_floating())
     added.times
-      = TUTTI_TRY(cron::make_schedule(added.trigger, workflow_id_, subscribed % added.period));
+      = TUTTI_TRY(cron::make_schedule(added.trigger, workflow_id_, subscribed)).extended_to_past();
   sources_.push_back(std::move(added));
   return unit{};
 }
@@ -201,22 +197,20 @@ expected_key expected_times::time_of(const source& from, time_ms run_ts) const {
   const auto planned = run_ts - from.delay();
   expected_key out{.time = {.key = planned,
                             .run_ts = run_ts,
-                            .label = local_minute_label(zone_, run_ts),
+                            .label = local_minute_label(zone_, planned),
                             .timezone = from.trigger.timezone.value_or(""),
                             .request_id = cron::request_id(workflow_id_, from.trigger, run_ts),
-                            .time_trigger = from.position},
+                            .time_trigger = from.position,
+                            .delay_ms = from.delay()},
                    .cursor = {.run_ts = run_ts, .trigger = from.position},
                    .day = day_in_zone(zone_, planned)};
   if (from.is_floating()) {
-    // Any fixed instant will do: the periods must not move when the clocks change.
-    constexpr std::int64_t year_2026_s = 1'767'225'600;
     // Keeps the keys of periods apart from those of cron times, which are whole seconds.
     constexpr std::int64_t period_key_offset = 500;
-    const auto local = planned + from.zone.span_at(year_2026_s).offset_s * 1000;
-    out.time.key = local / from.period * from.period + period_key_offset;
+    out.time.key = from.times.period_start(planned) + period_key_offset;
   }
   if (from.has_interval_dates)
-    out.interval_start = interval_start_label(from.trigger, run_ts, zone_);
+    out.interval_start = interval_start_label(from.trigger, planned, zone_);
   return out;
 }
 
@@ -249,8 +243,14 @@ std::int64_t expected_times::source::count(time_ms from, time_ms until) {
     const auto first = next_in_sequence(times, zone, from, false);
     if (!first || *first > until)
       break;
-    if (period != 0)
-      return (until - *first) / period + 1;
+    if (period != 0) {
+      // A clock change can move the last times across `until`, so they are counted one by one.
+      total = (until - *first) / period;
+      for (auto time = times.next(*first + total * period - period / 2 - 1); time && *time <= until;
+           time = times.next(*time))
+        ++total;
+      return total;
+    }
     const auto day = day_in_zone(zone, *first - delay());
     from = std::clamp(midnight_in_zone(zone, day + 1) + delay() - 1, *first, until);
     total += count_on_day(midnight_in_zone(zone, day), *first, from);

@@ -51,7 +51,7 @@ private:
     time_ms last = 0;
     std::vector<time_ms> times_of_day{}; ///< since midnight; empty until they are needed
 
-    /// The jitter, by which each RUN_TS is later than the time that the schedule names.
+    /// The jitter, by which the trigger fires later than the time that the schedule names.
     time_ms delay() const { return times.delay_s() * 1000; }
 
     /// An interval without a start time. Its times depend on when the trigger was activated.

@@ -46,8 +46,11 @@ model::run_interval continued_interval(const key_index& index, const model::work
                                        const model::time_trigger& trigger,
                                        const std::string& series, model::run_interval derived) {
   const auto* before = progress_before(index, definition, trigger, series);
-  if (before && before->trigger != interval_trigger_hash(trigger) && before->end < derived.end
-      && derived.start - before->end < before->end - before->start)
+  // A clock change can move the time of an interval trigger, see `cron::schedule`.
+  const auto may_have_moved = trigger.type == model::time_trigger_type::interval
+                              && trigger.timezone;
+  if (before && (may_have_moved || before->trigger != interval_trigger_hash(trigger))
+      && before->end < derived.end && derived.start - before->end < before->end - before->start)
     derived.start = before->end;
   return derived;
 }

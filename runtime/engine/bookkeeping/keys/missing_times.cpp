@@ -38,8 +38,10 @@ std::optional<start_run> request_for_time(const model::workflow& definition,
   start_run request;
   request.time_trigger = time.trigger;
   auto& params = request.request.run_params.emplace();
-  params.set("RUN_TS", model::make_param(model::value{time.run_ts}));
   const auto trigger = cron::trigger_of((*triggers)[static_cast<std::size_t>(time.trigger - 1)]);
+  const auto times = cron::make_schedule(trigger, definition.id, 0);
+  const auto delay_ms = times ? times->delay_s() * 1000 : 0;
+  params.set("RUN_TS", model::make_param(model::value{time.run_ts - delay_ms}));
   if (trigger.timezone)
     params.set("WORKFLOW_CRON_TIMEZONE", model::make_param(model::value{*trigger.timezone}));
   return request;

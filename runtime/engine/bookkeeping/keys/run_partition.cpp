@@ -3,6 +3,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/cron/schedule.hpp"
 #include "runtime/cron/wall_time.hpp"
+#include "runtime/engine/state/run_date.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 #include "runtime/model/signals/windows.hpp"
@@ -50,13 +51,10 @@ bool is_period_value(const model::signal_value& value) {
 model::signal_value built_in_day_of(const run_context& run, const std::string& key) {
   if (auto stored = key == "RUN_TS" ? std::nullopt : partition_value_of(run, key))
     return std::move(*stored);
-  const auto zone = cron::find_zone(key.starts_with("RUN_DATE") ? "" : run.first_timezone());
-  const auto run_ts = partition_value_of(run, "RUN_TS");
-  const auto* requested = run_ts ? std::get_if<std::int64_t>(&run_ts->v) : nullptr;
-  const auto seconds = (requested ? *requested : run.run_ts()) / 1000;
-  const auto time = cron::wall_time_at(zone ? *zone : cron::zone{},
-                                       std::clamp<std::int64_t>(seconds, 0, cron::end_of_time_s));
-  return {model::iso_date_of(time.local_s / 86'400)};
+  const auto date = run_date_of(run);
+  const auto utc_day = std::clamp<std::int64_t>(date.run_ts / 1000, 0, cron::end_of_time_s)
+                       / 86'400;
+  return {model::iso_date_of(key.starts_with("RUN_DATE") ? utc_day : date.day)};
 }
 
 /// Whether the key comes from a param by which sources identify a file.

@@ -57,7 +57,7 @@ std::vector<due_run> due_runs(schedule_state& state, const std::string& workflow
        .time = time,
        .following = next_of(first.mapped(), time),
        .request_id = cron::request_id(workflow_id, cron::trigger_of(triggers[trigger]), time),
-       .timezone = triggers[trigger].timezone});
+       .timezone = triggers[trigger].timezone, .delay_ms = first.mapped()->delay_s() * 1000});
     if (out.back().following == 0 || out.back().following > now)
       continue;
     first.key().first = out.back().following;

@@ -102,7 +102,8 @@ status replay_events(const std::string& name, const replay_signal& request, cons
                        .chain = std::move(event.chain),
                        .producer = event.producer,
                        .replayed_time = std::max<time_ms>(announce_time(event), 1),
-                       .is_withdrawal = event.is_withdrawal});
+                       .is_withdrawal = event.is_withdrawal,
+                       .date = event.date});
     if (!has_room)
       rest.last = event.what.seq_id - 1;
     return has_room;

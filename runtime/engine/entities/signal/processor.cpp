@@ -1,3 +1,4 @@
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/machine/processor.hpp"
 
 #include "runtime/engine/entities/deployment/receiver.hpp"
@@ -64,6 +65,8 @@ public:
   status on(const announce_signal& x) {
     auto& name = mem_.name();
     stored_signal next{x.what, x.request, x.producer};
+    if (all_speak(protocol_8, ctx_))
+      next.date = x.date;
     if (x.by && x.by->position < 0) {
       const auto marker = TUTTI_TRY(read_row<std::int64_t>(reported_signal_key(name)));
       if (!marker && mem_.state.latest > 0) {
@@ -405,7 +408,7 @@ private:
     else
       send(to.who,
            signal_came{to.token, to.position, mem_.name(), event.what.seq_id, std::move(params),
-                       event.chain, event.producer, 0, event.is_withdrawal});
+                       event.chain, event.producer, 0, event.is_withdrawal, event.date});
   }
 
   // -- telling ------------------------------------------------------------------------------------

@@ -57,6 +57,7 @@ struct stored_signal {
   bool is_withdrawn = false; ///< no listener gets it any more
   /// It stands for the withdrawal of the earlier events with its params. Only `start_on` gets it.
   bool is_withdrawal = false;
+  std::optional<run_date> date{}; ///< of the run that has created it. Protocol 8
 
   bool has_data() const { return !is_withdrawn && !is_withdrawal; }
 
@@ -69,7 +70,7 @@ struct stored_signal {
                       model::field(332, "chain", &self::chain),
                       model::field(333, "refresh_time", &self::refresh_time),
                       model::field(960, "is_withdrawn", &self::is_withdrawn),
-                      model::field(961, "is_withdrawal", &self::is_withdrawal));
+                      model::field(961, "is_withdrawal", &self::is_withdrawal), model::field(1810, "date", &self::date));
   }
 };
 

@@ -1,6 +1,7 @@
 #include "runtime/engine/entities/step/announcements.hpp"
 
 #include "runtime/engine/machine/processor.hpp"
+#include "runtime/engine/state/run_date.hpp"
 #include "runtime/model/json.hpp"
 
 namespace tutti::engine {
@@ -27,6 +28,7 @@ void announce_output(const step_memory& mem, const model::signal_output& output,
   request.request = kind;
   request.by = signal_listener{mem.id, mem.state.step_uuid, position};
   request.producer = top_level_run(mem);
+  request.date = run_date_of(*mem.run);
   if (const auto& signals = mem.run->signals())
     request.chain = signals->chain;
   request.what.name = output.name;

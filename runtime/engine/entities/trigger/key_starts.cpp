@@ -50,6 +50,7 @@ void trigger_processor::start_key(trigger_state& trigger, key_match match,
     request.emplace(std::move(*made)).signals->chain = {workflow_id()};
   if (!request)
     return;
+  request->signals->date = match.date;
   offer_key offer{.start = std::move(*request),
                   .event_time = event.replayed_time != 0 ? match.time : 0,
                   .unread_before = unread_history(trigger)};

@@ -172,6 +172,7 @@ private:
       for (const auto older : event.row.replaced)
         if (lists_replaced && match.replaced.size() < merged_events_max)
           match.replaced.push_back({.name = signal.name, .seq_id = older});
+      keep_later_date(match.date, event.row.date);
       match.newest.set(signal.name, {seq_id, std::move(event.row.params)});
     }
     return unit{};
@@ -234,7 +235,8 @@ result<hold_result> hold_event(held_events& events, const signal_came& event, st
                                     .unmatched = true,
                                     .producer = event.producer,
                                     .replaced = std::move(replaced),
-                                    .is_withdrawal = event.is_withdrawal}});
+                                    .is_withdrawal = event.is_withdrawal,
+                                    .date = event.date}});
   return hold_result::added;
 }
 

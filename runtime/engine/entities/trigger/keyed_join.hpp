@@ -34,6 +34,7 @@ struct key_match {
   time_ms time = 0;                         ///< of the newest
   std::vector<signal_event_ref> replaced{}; ///< older events of the same partitions
   bool is_live = false;                     ///< it has an event that is newer than the trigger
+  std::optional<run_date> date{};           ///< as in `run_signals`
 };
 
 struct join_page {

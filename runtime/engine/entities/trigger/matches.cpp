@@ -14,7 +14,8 @@ void trigger_processor::keep(const std::string& uuid, const signal_came& x, std:
   if (!join.empty())
     write_bytes(rows::trigger_join(workflow_id(), uuid, x.name, join, x.seq_id), {});
   write_row(rows::trigger_candidate(workflow_id(), uuid, x.name, x.seq_id),
-            trigger_candidate{std::move(join), x.params, ctx_.now});
+            trigger_candidate{
+              .join = std::move(join), .params = x.params, .time = ctx_.now, .date = x.date});
 }
 
 result<trigger_processor::maybe_instance>
@@ -44,16 +45,23 @@ trigger_processor::first_candidate(const std::string& uuid, const trigger_signal
 status trigger_processor::on_match(trigger_state& trigger, const trigger_match& match,
                                    const signal_came& event) {
   unused_events skipped{*ctx_.rows, workflow_id(), trigger};
+  auto last = event; // It gets the latest date of the match.
   for (auto& signal : trigger.signals) {
     const auto* instance = match.find(signal.name);
     invariant(instance && instance->first > signal.used, "a match uses no instance twice");
     TUTTI_TRY(trigger.signals.size() > 1 ? skipped.add(signal, instance->first) : unit{});
     signal.used = instance->first;
+    if (signal.name == event.name || !trigger.definition.key_params)
+      continue;
+    const auto candidate = TUTTI_TRY(read_row<trigger_candidate>(
+      rows::trigger_candidate(workflow_id(), trigger.uuid, signal.name, signal.used)));
+    if (candidate)
+      keep_later_date(last.date, candidate->date);
   }
   report_unused(trigger, skipped,
                 "a later event was joined first. To start the missing run, "
                 "announce the signal again with 'tutti signal send' and a new --id");
-  start_match(trigger, match, event);
+  start_match(trigger, match, last);
   write(trigger);
   return trigger.signals.size() > 1 ? tidy(trigger.uuid) : status{unit{}};
 }
@@ -81,6 +89,7 @@ std::optional<start_run> trigger_processor::count_match(trigger_state& trigger,
     return std::nullopt;
   }
   if (trigger.definition.key_params) {
+    request->signals->date = event.date;
     request->signals->chain = event.chain;
     request->signals->chain.push_back(workflow_id());
   }

@@ -117,7 +117,7 @@ status trigger_processor::on(signal_came x) {
               {.newest = {{x.name, {x.seq_id, x.params}}},
                .events = {{.name = x.name, .seq_id = x.seq_id, .producer = x.producer}},
                .time = x.replayed_time,
-               .is_live = x.seq_id > signal->since},
+               .is_live = x.seq_id > signal->since, .date = x.date},
               x);
     write(trigger);
     return unit{};

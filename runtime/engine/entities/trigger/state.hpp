@@ -78,6 +78,7 @@ struct trigger_candidate {
   /// In a keyed join: older events of its partition that have started no run; sorted.
   std::vector<std::int64_t> replaced{};
   bool is_withdrawal = false; ///< in a keyed join; its row in the index is then not empty
+  std::optional<run_date> date{}; ///< `stored_signal::date`
 
   template <class self = trigger_candidate>
   static constexpr auto fields() {
@@ -87,7 +88,7 @@ struct trigger_candidate {
                       model::field(330, "unmatched", &self::unmatched),
                       model::field(650, "producer", &self::producer),
                       model::field(660, "replaced", &self::replaced),
-                      model::field(975, "is_withdrawal", &self::is_withdrawal));
+                      model::field(975, "is_withdrawal", &self::is_withdrawal), model::field(1810, "date", &self::date));
   }
 };
 

@@ -114,6 +114,8 @@ void run_end_announcer::announce(const std::string& signal, run_ref run, const r
   request.request = kind;
   request.by = signal_listener{producer, summary.uuid, signal_listener::unawaited_write};
   request.producer = producer;
+  request.date
+    = run_date{.run_ts = summary.run_ts, .day = summary.day, .timezone = summary.timezone};
   if (const auto chain = chains_.find(run); chain != chains_.end())
     request.chain = chain->second;
   request.what.name = signal;

@@ -28,7 +28,7 @@ start_run scheduled_request(const std::string& trigger_uuid, const due_run& run,
   request.persist_failed_run = true;
   model::param run_ts;
   run_ts.type = model::param_type::integer;
-  run_ts.literal = model::value{run.time};
+  run_ts.literal = model::value{run.scheduled_time()};
   request.run_params = model::param_map{{"RUN_TS", std::move(run_ts)}};
   return out;
 }

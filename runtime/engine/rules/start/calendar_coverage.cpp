@@ -18,11 +18,8 @@ status check_calendar_coverage(run_spec& spec, const model::workflow& definition
   };
   auto warning = calendar->coverage_warning(bound(-1, params::previous_business_day_name),
                                             bound(1, params::next_business_day_name));
-  if (!warning)
-    return unit{};
-  if (definition.fail_on_warning.value_or(false) || spec.properties.inherits_fail_on_warning)
-    return bad_request("fail_on_warning is set, and " + *warning);
-  spec.warnings.push_back(*std::move(warning));
+  if (warning)
+    return bad_request(*std::move(warning));
   return unit{};
 }
 

@@ -4,8 +4,8 @@
 
 namespace tutti::engine {
 
-/// Adds a warning to a new run whose dates are outside the range of its calendar. Fails instead
-/// with `fail_on_warning`. @pre its params are evaluated
+/// Fails if the dates of a new run are outside the range of its calendar, whose holidays are then
+/// unknown. @pre its params are evaluated
 status check_calendar_coverage(run_spec& spec, const model::workflow& definition, time_ms now);
 
 } // namespace tutti::engine

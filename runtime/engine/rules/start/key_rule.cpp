@@ -53,8 +53,8 @@
 // `start_on` is a signal trigger that groups events by some of their params, its *key params*. A
 // key param that gives the run its date is a *date key*. RUN_TS is the logical time of a run, from
 // which *built-in dates* such as RUN_DATE are derived. `delay` is the jitter of a time trigger,
-// which a key's time leaves out. The two intervals in the table are *floating*: they have no start
-// time. Days are counted from 1970-01-01.
+// which RUN_TS and keys leave out. The two intervals in the table are *floating*: they have no
+// start time. Days are counted from 1970-01-01.
 namespace tutti::engine {
 
 namespace {
@@ -158,6 +158,12 @@ void add_event_values(ordered_map<std::string>& values, const run_signals& signa
       values.set(std::string{signal}.append(".").append(name), model::key_text(value));
 }
 
+/// The present day in the time zone of the workflow.
+std::int64_t today_of(const model::workflow& definition, time_ms now) {
+  const auto zone = cron::find_zone(first_timezone_of(definition));
+  return local_day_of(zone ? *zone : cron::zone{}, now);
+}
+
 /// Handles the date key `name`. If its value is a date and the start is dated, the value is removed
 /// from `values`, since the key's time already says it. If the start does not set the param, its
 /// fixed default becomes the date in `found`.
@@ -168,7 +174,7 @@ void take_date_value(const std::string& name, const model::workflow& definition,
   const auto day = value ? model::day_of_key(*value) : std::nullopt;
   if (day && !spec.run_params.contains(name)) {
     found = day_key(*day, false); // Its fixed default, which moves no built-in date.
-    if (*day != now / key_day_ms && !date_uses{definition}.is_empty())
+    if (*day != today_of(definition, now) && !date_uses{definition}.is_empty())
       values.set(std::string{mixed_dates_value}, "dates");
   }
   if (day && found)
@@ -213,10 +219,8 @@ key_rule::key_rule(const model::workflow& definition) : definition_(definition) 
     if (!times || !zone)
       continue;
     // A *floating* interval has no start time, so its times depend on when it was activated. Only
-    // its period is known here, as the distance between two consecutive times.
-    const auto is_floating = trigger.kind == cron::trigger_kind::interval && !trigger.start_ms;
-    const auto first = is_floating ? times->next(0).value_or(0) : 0;
-    const auto period = is_floating ? times->next(first).value_or(first) - first : 0;
+    // its period is known here.
+    const auto period = trigger.start_ms ? 0 : times->interval_ms();
     triggers_.push_back(
       {.definition = &written, .times = std::move(*times), .zone = *zone, .period = period});
   }
@@ -275,22 +279,25 @@ std::optional<keyed_start> key_rule::key_of_time(time_ms run_ts, const cron::zon
                                                  const trigger_list& triggers) const {
   if (run_ts < key_day_ms || run_ts >= (cron::end_of_time_s - 1'000'000) * 1000)
     return std::nullopt;
-  const auto fired = std::ranges::find_if(triggers, [&](const trigger_times* trigger) {
-    return trigger->period != 0 || trigger->times.next(run_ts - 1) == run_ts;
+  auto planned = run_ts;
+  auto fired = std::ranges::find_if(triggers, [&](const trigger_times* trigger) {
+    return trigger->period != 0 || trigger->times.is_scheduled_time(run_ts);
   });
+  // In the runs and backfills of releases up to 0.6.0, RUN_TS includes the jitter.
+  if (fired == triggers.end()) {
+    fired = std::ranges::find_if(triggers, [&](const trigger_times* trigger) {
+      return trigger->times.next(run_ts - 1) == run_ts;
+    });
+    planned -= fired != triggers.end() ? (*fired)->times.delay_s() * 1000 : 0;
+  }
   const auto* trigger = fired != triggers.end() ? *fired : nullptr;
-  const auto planned = run_ts - (trigger ? trigger->times.delay_s() * 1000 : 0);
   // A floating interval has no fixed times, so the key is the start of the period that contains the
   // time. With `every 6h`, runs at 07:10 and at 11:50 both get the key 06:00.
   if (trigger && trigger->period != 0) {
-    // Any fixed instant will do: the periods must not move when the clocks change.
-    constexpr std::int64_t year_2026_s = 1'767'225'600;
-    const auto offset = trigger->zone.span_at(year_2026_s).offset_s * 1000;
-    const auto local = (planned + offset) / trigger->period * trigger->period;
+    const auto start = trigger->times.period_start(planned);
     if (trigger->period >= key_day_ms && triggers.size() == 1)
-      return day_key(local / key_day_ms, true);
-    return keyed_start{.key = {.kind = key_kind::time,
-                               .time = std::max<time_ms>(local - offset, 1)},
+      return day_key(start / key_day_ms, true);
+    return keyed_start{.key = {.kind = key_kind::time, .time = std::max<time_ms>(start, 1)},
                        .is_scheduled = true};
   }
   const auto& where = trigger ? trigger->zone : zone;
@@ -374,7 +381,7 @@ bool key_rule::has_dates_of_day(const model::param_map& params, std::int64_t day
         return trigger->definition->backfill_by_interval_start.value_or(false);
       }))
     return run_ts && std::ranges::any_of(triggers, [&](const trigger_times* trigger) {
-             return trigger->times.next(*run_ts - 1) == *run_ts;
+             return trigger->times.is_scheduled_time(*run_ts);
            });
   // Before the scheduled time, the latest data interval is that of the day before.
   if (run_ts || !has_requested_date(params))
@@ -406,7 +413,7 @@ std::optional<work_key> key_rule::undated_key(ordered_map<std::string>& values, 
   if (values.empty()
       || (!has_events && std::ranges::none_of(values, is_date)
           && !date_uses{definition_}.is_empty()))
-    values.set(std::string{start_day_value}, model::compact_date_of(now / key_day_ms));
+    values.set(std::string{start_day_value}, model::compact_date_of(today_of(definition_, now)));
   return work_key{.kind = key_kind::undated};
 }
 

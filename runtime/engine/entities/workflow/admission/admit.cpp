@@ -129,6 +129,7 @@ run_summary run_admission::summary_for(const run_spec& spec,
   const auto date = run_date_of(spec, definition);
   out.run_ts = date.run_ts;
   out.day = date.day;
+  out.timezone = date.timezone;
   if (!spec.is_child)
     return out;
   // The parent is the last ancestor that is a real workflow, and not the iteration of a loop.

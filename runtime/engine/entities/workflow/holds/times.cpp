@@ -57,13 +57,13 @@ result<due_time_action> trigger_holder::action_for(const start_scheduled& reques
 
 bool trigger_holder::has_run_for(const model::workflow& definition, const due_run& run) {
   backfill_time time;
-  time.run_ts = run.time;
+  time.run_ts = run.scheduled_time();
   time.time_trigger = run.trigger + 1;
   time.timezone = run.timezone.value_or("");
   const auto start = key_rule{definition}.key_of(time, {}, false);
   const auto* record = start ? keys_.find(start->key.id()) : nullptr;
   const auto* existing = record ? record->current_run() : nullptr;
-  return existing != nullptr && !existing->is_cancelled && record->run_ts == run.time;
+  return existing != nullptr && !existing->is_cancelled && record->run_ts == time.run_ts;
 }
 
 /// Sends the response to the schedule, or withholds it if the first due time is held.

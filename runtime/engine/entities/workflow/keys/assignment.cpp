@@ -1,4 +1,5 @@
 #include "runtime/cron/data_interval.hpp"
+#include "runtime/engine/bookkeeping/keys/expected_times.hpp"
 #include "runtime/engine/bookkeeping/keys/inputs.hpp"
 #include "runtime/engine/bookkeeping/keys/intervals.hpp"
 #include "runtime/engine/bookkeeping/keys/merged_events.hpp"
@@ -99,7 +100,8 @@ std::optional<keyed_start> key_tracker::prepare(run_spec& spec, const model::wor
   const auto* trigger = spec.is_child ? nullptr : schedule_of(spec, definition);
   if (!trigger)
     return start;
-  const auto run_ts = requested_run_ts(spec.run_params).value_or(ctx_.now);
+  const auto run_ts
+    = requested_run_ts(spec.run_params).value_or(spec.run_ts != 0 ? spec.run_ts : ctx_.now);
   if (starting && starting->interval && starting->interval->run_ts == run_ts)
     spec.interval = starting->interval;
   else if (is_daily)
@@ -122,11 +124,43 @@ status key_tracker::assign(run_spec& spec, run_summary& summary, const model::wo
   summary.is_partial = spec.partial;
   if (spec.run_id > 1)
     return assign_restart_key(spec, summary, definition);
-  if (start && spec.interval && spec.initiator.type == model::initiator_type::time)
+  if (start && spec.interval && spec.initiator.type == model::initiator_type::time) {
+    report_skipped_day(start->key, spec);
     pass_interval(index_, definition, *schedule_of(spec, definition), start->key.series,
                   *spec.interval, ctx_.now);
+  }
   open_records(start, spec, summary, definition, events);
   return unit{};
+}
+
+/// A daily schedule east of UTC skips a date when its keys move from UTC to its time zone: after an
+/// upgrade from 0.6.0, or when an interval gets a zone. The previous run then has the key of the
+/// day before its own. Its own day gets a record without runs, so a backfill takes it, and a gap,
+/// so `tutti status` reports it.
+void key_tracker::report_skipped_day(const work_key& key, const run_spec& spec) {
+  constexpr time_ms day_ms = 86'400'000;
+  if (key.kind != key_kind::day || !spec.initiator.timezone)
+    return;
+  const auto zone = cron::find_zone(*spec.initiator.timezone);
+  const auto previous_time = spec.interval->start;
+  const auto utc_day = previous_time / day_ms;
+  if (!zone || day_in_zone(*zone, previous_time) <= utc_day)
+    return;
+  auto recorded = key;
+  recorded.time = utc_day * day_ms;
+  const auto* record = records_.find(recorded.id());
+  const auto interval = record ? record->interval : std::nullopt;
+  auto skipped = key;
+  skipped.time = (utc_day + 1) * day_ms;
+  if (!interval || interval->end != previous_time || day_in_zone(*zone, interval->start) != utc_day
+      || skipped.time == key.time || records_.find(skipped.id()))
+    return;
+  auto& missing = records_.find_or_add(skipped);
+  missing.day = utc_day + 1;
+  missing.is_scheduled = true;
+  missing.update_time = ctx_.now;
+  index_.gaps.push_back(
+    {.series = key.series, .start = interval->start, .end = interval->end, .found_time = ctx_.now});
 }
 
 void key_tracker::open_records(const std::optional<keyed_start>& start, const run_spec& spec,

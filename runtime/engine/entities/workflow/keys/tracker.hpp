@@ -99,6 +99,7 @@ private:
                      const model::workflow& definition);
   void keep_request(key_record& record, const run_spec& spec, const run_summary& summary,
                     const model::workflow& definition, key_events events);
+  void report_skipped_day(const work_key& key, const run_spec& spec);
   void join_chain(const run_summary& summary, const model::workflow& definition);
   void take_key_events(key_record& record, run_ref run, const run_inputs& inputs,
                        launch_run& request);
