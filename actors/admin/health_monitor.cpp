@@ -44,6 +44,7 @@ void health_monitor::add_own_faults(cluster::observation& facts) const {
   if (self == facts.members.end())
     return;
   self->clock = node_.clock().status();
+  self->low_disk_space = node_.gauges().low_disk_space;
   if (const auto trouble = node_.trouble()) {
     self->read_only = true;
     self->disk_error = trouble->message;

@@ -435,7 +435,7 @@ private:
   }
 
   bool has_log_expired(engine::time_ms time) const override {
-    return time + node_->settings().current().step_log_retention_ms < wall_ms();
+    return time < node_->settings().step_log_cutoff_time();
   }
 
   bool ending() const override { return draining_; }

@@ -45,14 +45,13 @@ files::log_policy log_policy_of(node& member) {
   const auto& settings = member.settings();
   const auto is_failing = [&member] { return member.blob_store().is_unusable(); };
   const auto has_expired = [&settings](std::int64_t time) {
-    return settings.retention_delay_ms() == 0
-           && time + settings.current().step_log_retention_ms < wall_ms();
+    return time < settings.step_log_cutoff_time();
   };
   return {.deferred = std::make_shared<files::deferred_logs>(files::deferred_logs::dependencies{
             .directory = std::filesystem::path{settings.current().data} / "deferred-logs",
             .blobs = member.blobs(),
-            // Below twice the reserve, the node starts to delete other logs. Stop deferring before
-            // that.
+            // Below twice the reserve, the node may start to delete other logs. Stop deferring
+            // before that.
             .reserve_bytes = 3 * settings.current().reserve_disk_bytes,
             .now = wall_ms,
             .is_ready = [&member, is_failing] { return member.serving() && !is_failing(); },

@@ -78,7 +78,7 @@ struct node_options : workflow_limits,
   std::int64_t entities_in_memory = plan_memory(memory_of_machine()).entities;
   std::int64_t passivate_after_ms = policy::passivate_after_ms;
 
-  std::int64_t run_retention_ms = policy::run_retention_ms;
+  std::int64_t run_retention_ms = 0; ///< 0 = permanently
   std::int64_t failed_run_retention_ms = 0;
   std::int64_t retention_grace_ms = 86'400'000;
   std::int64_t runs_kept_max = 0;
@@ -89,7 +89,7 @@ struct node_options : workflow_limits,
   std::int64_t process_cpus = cpus_of_machine();
   std::string gpu_devices{};
   std::int64_t step_log_max_bytes = 16LL << 20;
-  std::int64_t step_log_retention_ms = 30LL * 24 * 3600 * 1000;
+  std::int64_t step_log_retention_ms = 0; ///< 0 = as long as their run
   std::int64_t orphan_grace_ms = 600'000;
   /// No options: the umask and the soft limit of descriptors (0: not known) that the server was
   /// started with. It changes its own, and jobs get these.

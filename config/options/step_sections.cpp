@@ -28,10 +28,11 @@ lines process_lines() {
     {scope::node, bytes("step-log-max-bytes", &self::step_log_max_bytes, {64 * kb, 64 * gb},
                         "Maximum log size per attempt and output stream. Of a longer log, the "
                         "start and the end are kept.")},
-    {scope::minimum,
-     duration("step-log-retention", &self::step_log_retention_ms, {day, 3650 * day},
+    {scope::retention,
+     duration("step-log-retention", &self::step_log_retention_ms, {0, 3650 * day},
               "Retention period of the logs and results of finished attempts on a member, in whole "
-              "days. It also applies to the copies of these logs in blob-store.")},
+              "days. It also applies to the copies of these logs in blob-store. If it is set, a "
+              "nearly full disk also deletes the oldest logs. 0s: as long as their run.")},
     {scope::node, duration("orphan-grace", &self::orphan_grace_ms, {0, hour},
                            "Time that a step process keeps running while tuttid is down. After "
                            "that, its supervisor terminates it. In a cluster and on executors, "

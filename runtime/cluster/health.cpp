@@ -210,7 +210,18 @@ void add_member_problems(const observed_member& member, const observation& seen,
        .check = "disk",
        .subject = name,
        .message = name + " cannot write, so it takes no new work" + in_brackets(member.disk_error),
-       .remedy = "free space on its disk, or repair the disk and restart the node",
+       .remedy = "free space on its disk, for example with a retention for finished runs, or "
+                 "repair the disk and restart the node",
+       .command = "tutti node"});
+  else if (!member.low_disk_space.empty())
+    out.problems.push_back(
+      {.kind = "member",
+       .check = "disk",
+       .subject = name,
+       .message = "the disk of " + name + " is filling up" + in_brackets(member.low_disk_space)
+                  + ", and a full disk stops new work",
+       .remedy = "add space, or set a retention for finished runs, such as 'tutti cluster set "
+                 "run-retention=90d step-log-retention=30d --force'",
        .command = "tutti node"});
   if (member.lacks_blob_store)
     out.problems.push_back(

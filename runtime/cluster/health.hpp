@@ -26,6 +26,7 @@ struct observed_member : node_view {
   std::string disk_error{};
   std::string blob_store_error{};
   clock_status clock{};
+  std::string low_disk_space{}; ///< what is left, if its disk is filling up
 };
 
 struct observed_executor {

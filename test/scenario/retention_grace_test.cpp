@@ -98,13 +98,4 @@ TEST_CASE("dropping a protection shortens the retention") {
   CHECK(set_retention(w, R"({"max_age":"forever"})") == -1);
 }
 
-TEST_CASE("a longer max_age shortens the retention of runs that age from the upgrade") {
-  world w;
-  w.options().retention = {.max_age_ms = 100'000, .default_age = true};
-  // One run, which finished 1,000 seconds ago.
-  w.load_snapshot("protocol-2-one-run");
-  w.start();
-  CHECK(set_retention(w, R"({"max_age":500})") == 1);
-}
-
 } // namespace tutti::scenario

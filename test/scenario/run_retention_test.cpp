@@ -227,9 +227,8 @@ TEST_CASE("a sweep reads only so many bytes of definitions") {
   CHECK(retained(w) == "none");
 }
 
-TEST_CASE("runs of an earlier release age from the upgrade, unless somebody chose the age") {
+TEST_CASE("runs of an earlier release stay until a retention is set, which then applies to them") {
   world w;
-  w.options().retention = {.max_age_ms = 100'000, .default_age = true};
   // Two runs, which finished 2,000 and 1,000 seconds ago.
   w.load_snapshot("protocol-2-two-runs");
   lead_all_shards(w);

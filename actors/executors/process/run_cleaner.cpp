@@ -62,10 +62,9 @@ std::int64_t run_cleaner::today() const {
 }
 
 /// Returns the time until the next sweep.
-std::chrono::seconds run_cleaner::sweep() {
-  const auto keep_ms = options_.keep_ms();
+std::chrono::seconds run_cleaner::sweep(std::int64_t keep_ms) {
   if (keep_ms == 0)
-    return std::chrono::seconds{1};
+    return sweep_pause;
   auto more = runner_->remove_ended_before(today() - (keep_ms + day_ms - 1) / day_ms, sweep_most);
   if (!more)
     log::warning("old-runs-not-removed", {{"why", more.error().message}});
@@ -118,9 +117,10 @@ background_task::time_point run_cleaner::step() {
     spares_until_ = now + spares_idle_max;
   else if (now >= spares_until_)
     runner_->drop_spares();
-  if (now >= next_sweep_)
-    next_sweep_ = now + sweep();
-  const auto until = relieve_disk()
+  const auto keep_ms = options_.keep_ms();
+  if (std::exchange(swept_keep_ms_, keep_ms) != keep_ms || now >= next_sweep_)
+    next_sweep_ = now + sweep(keep_ms);
+  const auto until = keep_ms != 0 && relieve_disk()
                        ? now
                        : std::min(next_sweep_,
                                   now < spares_until_ ? spares_until_ : now + disk_check_pause);

@@ -15,10 +15,12 @@
 namespace tutti::worker {
 
 struct cleaner_options {
-  /// Logs and results of ended attempts stay for this long; whole days count. 0: not known yet.
+  /// Logs and results of ended attempts stay for this long; whole days count. With 0, none is deleted,
+  /// not even on a full disk.
   std::function<std::int64_t()> keep_ms;
   std::function<std::int64_t()> now_ms;
-  /// The free space that the store needs. The oldest logs go before the disk gets that full.
+  /// The free space that the store needs. With `keep_ms`, the oldest logs go before the disk gets
+  /// that full.
   std::int64_t reserve_bytes = 0;
 };
 
@@ -56,7 +58,7 @@ private:
   void add(task what);
   void perform(const task& what);
   background_task::time_point step();
-  std::chrono::seconds sweep();
+  std::chrono::seconds sweep(std::int64_t keep_ms);
   bool relieve_disk();
   bool perform_some();
   std::int64_t today() const;
@@ -71,6 +73,7 @@ private:
   background_task::time_point next_sweep_{};
   background_task::time_point spares_until_{};
   std::optional<std::int64_t> looked_day_;
+  std::int64_t swept_keep_ms_ = 0;
   background_task task_{"run-cleaner", [this](auto) { return step(); }};
 };
 

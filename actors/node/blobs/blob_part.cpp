@@ -254,13 +254,11 @@ engine::blob_totals blob_part::totals() const {
 }
 
 status blob_part::expire_logs(engine::shard_no shard) {
-  const auto& settings = node_.settings();
-  if (!store_ || !leads(shard) || settings.retention_delay_ms() > 0)
+  const auto cutoff_time = node_.settings().step_log_cutoff_time();
+  if (!store_ || !leads(shard) || cutoff_time == 0)
     return unit{};
-  const auto expired
-    = TUTTI_TRY(engine::read_member_logs(shard_rows{node_.rows(), shard},
-                                         wall_ms() - settings.current().step_log_retention_ms,
-                                         expired_logs_per_round));
+  const auto expired = TUTTI_TRY(
+    engine::read_member_logs(shard_rows{node_.rows(), shard}, cutoff_time, expired_logs_per_round));
   for (const auto& release : expired)
     TUTTI_TRY(service_->release_log(release));
   return unit{};

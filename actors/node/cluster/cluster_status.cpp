@@ -228,6 +228,8 @@ cluster_poll cluster_part::observe(std::vector<surveyed_node> seen) const {
     member.reachable = has_responded || view.node == links_->self();
     member.read_only = has_responded && response->read_only;
     member.lacks_blob_store = has_responded && response->gauges.lacks_blob_store;
+    if (has_responded)
+      member.low_disk_space = response->gauges.low_disk_space;
     member.clock = has_responded ? response->clock : cluster::clock_status{};
   }
   return out;

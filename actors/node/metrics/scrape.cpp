@@ -170,6 +170,9 @@ void add_resources(exposition& out, const sources& from) {
     bytes.add(*space.free_bytes);
   if (space.free_inodes)
     inodes.add(*space.free_inodes);
+  const auto reserve_bytes = static_cast<std::uint64_t>(from.options.reserve_disk_bytes);
+  out.gauge("tutti_disk_low", "1 while the disk is filling up. Add space, or set a retention.")
+    .add(!low_disk_space(space, reserve_bytes).empty());
   out.gauge("tutti_disk_reserve_bytes", "Free space below which new work is refused.")
     .add(from.options.reserve_disk_bytes);
   out.gauge("tutti_store_size_bytes", "Size of the store on disk.")

@@ -32,13 +32,15 @@ boost::json::object disk_json(const disk_usage& used) {
 } // namespace
 
 node_gauges node::gauges() const {
+  const auto space = disk_space_of(options_.data);
   return {.uptime_ms = (std::chrono::steady_clock::now() - started_) / std::chrono::milliseconds{1},
           .processor_ms = processor_ms(),
           .resident_bytes = resident_bytes(),
           .memory_limit_bytes = ::tutti::config::memory_of_machine(),
           .free_disk_bytes
-          = static_cast<std::int64_t>(disk_space_of(options_.data).free_bytes.value_or(0)),
-          .lacks_blob_store = blobs_ && blobs_->is_unusable()};
+          = static_cast<std::int64_t>(space.free_bytes.value_or(0)),
+          .lacks_blob_store = blobs_ && blobs_->is_unusable(),
+ .low_disk_space = low_disk_space(space, static_cast<std::uint64_t>(options_.reserve_disk_bytes))};
 }
 
 boost::json::object node_status(const node& of, const std::string& data, const std::string& address,

@@ -48,8 +48,21 @@ disk_space disk_space_of(const std::filesystem::path& folder) {
     out.free_bytes = (::geteuid() == 0 ? disk.f_bfree : disk.f_bavail) * disk.f_frsize;
   if (disk.f_files > 0)
     out.free_inodes = disk.f_favail;
+  out.total_bytes = disk.f_blocks * disk.f_frsize;
   out.total_inodes = disk.f_files;
   return out;
+}
+
+std::string low_disk_space(const disk_space& space, std::uint64_t reserve_bytes) {
+  // A tenth of the disk, within bounds that suit very large and very small ones.
+  const auto bytes_min
+    = std::max({std::min(space.total_bytes / 10, 20'480 * one_mib),
+                std::min(space.total_bytes / 4, 10 * reserve_bytes), 2 * reserve_bytes});
+  if (has_less_than(space.free_bytes, bytes_min))
+    return std::to_string(*space.free_bytes / one_mib) + " MB free";
+  if (has_less_than(space.free_inodes, std::min<std::uint64_t>(space.total_inodes / 5, 200'000)))
+    return std::to_string(*space.free_inodes) + " inodes free";
+  return {};
 }
 
 std::int64_t resident_bytes() {

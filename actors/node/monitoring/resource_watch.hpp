@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <mutex>
+#include <string>
 
 namespace tutti::actors {
 
@@ -15,10 +16,15 @@ namespace tutti::actors {
 struct disk_space {
   std::optional<std::uint64_t> free_bytes;
   std::optional<std::uint64_t> free_inodes;
+  std::uint64_t total_bytes = 0;
   std::uint64_t total_inodes = 0;
 };
 
 disk_space disk_space_of(const std::filesystem::path& folder);
+
+/// What is left of a disk that is filling up, such as `900 MB free`. Empty if there is enough. This
+/// comes well before the node rejects work at `reserve_bytes`.
+std::string low_disk_space(const disk_space& space, std::uint64_t reserve_bytes);
 
 std::int64_t resident_bytes();
 

@@ -125,6 +125,11 @@ settings_phase settings_part::await_phase(std::chrono::milliseconds timeout) {
   return phase_;
 }
 
+std::int64_t settings_part::step_log_cutoff_time() const {
+  const auto kept_ms = current().step_log_retention_ms;
+  return kept_ms == 0 || retention_delay_ms() > 0 ? 0 : wall_ms() - kept_ms;
+}
+
 std::int64_t settings_part::retention_delay_ms() const {
   return node_.clock().status().allows_retention() ? retention_delay_ms_.load()
                                                    : clock_retention_delay_ms;

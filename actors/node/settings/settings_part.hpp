@@ -57,6 +57,9 @@ public:
   /// which the caller should ask again.
   std::int64_t retention_delay_ms() const;
 
+  /// The logs from before this time have outlived `step-log-retention`; 0 if none has.
+  std::int64_t step_log_cutoff_time() const;
+
   /// As last read.
   config::settings_state state() const;
 

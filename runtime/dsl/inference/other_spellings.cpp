@@ -68,9 +68,9 @@ std::string_view retention_param_type(const node& value) {
 
 /// Reads `retention: 365d` and similar forms as the setting. A script, notebook, worker or
 /// subworkflow can read a param that the document never mentions, so the value also stays a param,
-/// with a type in its key. A wrong guess must not delete runs, so an age below the default is left
-/// alone.
+/// with a type in its key. A wrong guess must not delete recent runs, so a short age is left alone.
 void respell_retention(node& workflow, report& out) {
+  constexpr std::int64_t age_min_ms = 90LL * 86'400'000;
   auto& entries = workflow.entries;
   const auto item = std::ranges::find(entries, "retention",
                                       [](const entry& x) { return x.key.text; });
@@ -78,7 +78,7 @@ void respell_retention(node& workflow, report& out) {
   if (!setting)
     return;
   const auto& age = setting->entries.front().value;
-  if (explicit_age_ms(age) < policy::run_retention_ms)
+  if (explicit_age_ms(age) < age_min_ms)
     return;
   const path root{"workflow"};
   if (explicit_age_ms(age) != model::forever_ms || item->value.kind != node_kind::scalar)

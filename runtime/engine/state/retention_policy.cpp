@@ -99,9 +99,7 @@ private:
     if ((policy.min_runs != 0 && ended_above < policy.min_runs)
         || (failed && run.end_time + policy.keep_failed_ms > time_))
       return false;
-    // With the default age, runs from before the upgrade age only from the upgrade on.
-    const auto aged_from = std::max(run.end_time, policy.default_age ? state_.retention.since : 0);
-    return aged_from + policy.max_age_ms <= time_
+    return run.end_time + policy.max_age_ms <= time_
            || (policy.max_runs != 0 && ended_above >= policy.max_runs);
   }
 
@@ -135,14 +133,10 @@ private:
 result<std::optional<retention_change>>
 preview_retention(const workflow_state& state, const retention_policy& before,
                   const retention_policy& after, time_ms effective_time, const row_reader& reader) {
-  const auto is_lower = has_lower_retention_limit(before, after);
-  // Even a longer max_age can remove runs that have so far aged from the upgrade on.
-  if (!is_lower && (!before.default_age || after.default_age))
+  if (!has_lower_retention_limit(before, after))
     return std::optional<retention_change>{};
-  auto change = TUTTI_TRY(removal_count{state, before, after, effective_time, reader}.make());
-  if (!is_lower && change.instances == 0)
-    return std::optional<retention_change>{};
-  return std::optional{std::move(change)};
+  return std::optional{
+    TUTTI_TRY(removal_count{state, before, after, effective_time, reader}.make())};
 }
 
 std::string remaining_grace_text(time_ms ms) {
@@ -166,16 +160,14 @@ retention_policy declared_retention(const std::optional<model::retention>& own,
   return {.max_age_ms = age(own->max_age, for_all.max_age_ms),
           .keep_failed_ms = age(own->keep_failed, for_all.keep_failed_ms),
           .max_runs = own->max_runs.value_or(for_all.max_runs),
-          .min_runs = own->min_runs.value_or(for_all.min_runs),
-          .default_age = for_all.default_age && !own->max_age};
+          .min_runs = own->min_runs.value_or(for_all.min_runs)};
 }
 
 retention_policy longer_retention(const retention_policy& a, const retention_policy& b) {
   return {.max_age_ms = std::max(a.max_age_ms, b.max_age_ms),
           .keep_failed_ms = std::max(a.keep_failed_ms, b.keep_failed_ms),
           .max_runs = a.max_runs == 0 || b.max_runs == 0 ? 0 : std::max(a.max_runs, b.max_runs),
-          .min_runs = std::max(a.min_runs, b.min_runs),
-          .default_age = a.default_age || b.default_age};
+          .min_runs = std::max(a.min_runs, b.min_runs)};
 }
 
 result<retention_plan> plan_retention_change(const workflow_state& state,

@@ -90,7 +90,7 @@ status check_project_bytes(const model::project& project, const model::blob_scop
     return unit{};
   const auto* remedy = scope.holds_bundles()
                          ? "make the code bundle smaller, delete unused environments"
-                         : "shorten the retention of its workflows";
+                         : "set or shorten the retention of its workflows";
   return with_reason(
     {ec::too_large,
      fmt::format("cannot store {} bytes: project [{}] already stores {} of at "

@@ -195,10 +195,10 @@ status bundle_store::require_uploads(const run_spec& spec, const model::workflow
   const auto summary = TUTTI_TRY(added_bytes == 0 ? bundle_summary{} : read_bundle_summary());
   if (summary.param_bytes + added_bytes <= param_files_max_bytes)
     return unit{};
-  return refuse({ec::too_large, "the runs of " + model::to_string(scope)
-                                  + " have reached the limit of "
-                                  + std::to_string(param_files_max_bytes >> 20U)
-                                  + " MiB for uploaded files; shorten the workflow's retention"});
+  return refuse(
+    {ec::too_large, "the runs of " + model::to_string(scope) + " have reached the limit of "
+                      + std::to_string(param_files_max_bytes >> 20U)
+                      + " MiB for uploaded files; set or shorten the workflow's retention"});
 }
 
 status bundle_store::retain_uploads(const run_spec& spec, const model::workflow& definition) {

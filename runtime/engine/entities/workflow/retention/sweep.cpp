@@ -90,10 +90,7 @@ struct retention_sweep {
 /// When an instance that ended at `end` expires by age or by number.
 time_ms run_retention::expiry_time(const retention_sweep& sweep, std::int64_t instance,
                                    time_ms end) const {
-  const auto& policy = own_.policy;
-  // A default age limit counts only from when retention started, so an upgrade does not remove old
-  // runs immediately.
-  const auto by_age = std::max(end, policy.default_age ? own_.since : 0) + policy.max_age_ms;
+  const auto by_age = end + own_.policy.max_age_ms;
   return instance <= sweep.last_surplus ? std::min(by_age, end + result_grace_ms) : by_age;
 }
 
