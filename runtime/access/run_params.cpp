@@ -124,8 +124,12 @@ void mark_restricted(const model::workflow& definition, const model::access_cont
 }
 
 void mark_supplied(model::param_map& given) {
-  for (auto& entry : given)
-    entry.second.origin |= model::origin::supplied;
+  for (auto& [name, param] : given) {
+    param.origin |= model::origin::supplied;
+    if (const auto* literal = given_literal(param);
+        literal == nullptr || !model::origin::is_inert_value(*literal))
+      param.origin |= model::origin::special;
+  }
 }
 
 } // namespace tutti::access

@@ -123,6 +123,7 @@ param_origin restricted(const value& x) {
 }
 
 param_origin as_listed(param_origin x) {
+  x &= ~special;
   return is_restricted(x) ? (x & ~(number | word)) | listed : x;
 }
 
@@ -155,6 +156,16 @@ bool is_plain_value(const value& x) {
   return !is_map_value(x) && std::ranges::all_of(strings_in(x), is_plain_word);
 }
 
+bool is_inert_text(std::string_view text) {
+  return has_only_letters_digits_and(text, "_.,:/@+-=% ");
+}
+
+bool is_inert_value(const value& content) {
+  std::vector<std::string_view> strings;
+  collect_strings(content, strings);
+  return std::ranges::all_of(strings, is_inert_text);
+}
+
 bool is_decimal_number(std::string_view text) {
   text.remove_prefix(text.starts_with('-') ? 1 : 0);
   const auto whole = digits_at(text, 0);
@@ -173,12 +184,7 @@ std::string marker_for(const value& x, param_origin from) {
   const auto strings = strings_in(x);
   if ((from & word) == 0 || (strings.empty() && !is_map_value(x)))
     return {marker::number};
-  // This test is wider than `is_plain_word`, as it only asks whether a shell could find syntax in
-  // the string. `=`, `%` and spaces cannot start a command.
-  const auto is_inert = [](const std::string& text) {
-    return has_only_letters_digits_and(text, "_.,:/@+-=% ");
-  };
-  if (is_map_value(x) || !std::ranges::all_of(strings, is_inert))
+  if (is_map_value(x) || !std::ranges::all_of(strings, is_inert_text))
     return {marker::any_text};
   // An unquoted value with a space splits into several arguments, so the outline shows two words.
   const auto has_space = [](const std::string& text) { return text.find(' ') < text.size(); };

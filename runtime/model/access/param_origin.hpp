@@ -20,6 +20,8 @@ inline constexpr param_origin word = 4;
 inline constexpr param_origin listed = 8;
 /// A param of a signal that such a caller has announced.
 inline constexpr param_origin announced = 16;
+/// From a supplied value in which a shell could find syntax, unless `open_params` lists the param.
+inline constexpr param_origin special = 32;
 
 /// Whether the workflow may use the value only as data.
 constexpr bool is_restricted(param_origin x) {
@@ -51,6 +53,13 @@ bool is_plain_word(std::string_view text);
 
 /// A number, a boolean, a plain word or a list of them.
 bool is_plain_value(const value& x);
+
+/// Whether a shell finds no syntax in the string. This is wider than `is_plain_word`: it allows any
+/// path or option, and also `=`, `%` and spaces, which cannot start a command.
+bool is_inert_text(std::string_view text);
+
+/// The same for all strings in a value.
+bool is_inert_value(const value& content);
 
 bool is_decimal_number(std::string_view text);
 

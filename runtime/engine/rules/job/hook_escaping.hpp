@@ -11,7 +11,7 @@ namespace tutti::engine {
 /// Text in which Slack and Mattermost find no mention and no labelled link.
 std::string escape_for_chat(std::string_view text);
 
-/// Evaluates the text of a chat hook and the URL of an HTTP hook again, with escaped values.
-result<model::param_map> escape_inserted_values(model::param_map evaluated, const step_scope& in);
+/// Evaluates the text of a chat hook again, with escaped values.
+result<model::param_map> escape_chat_message(model::param_map evaluated, const step_scope& in);
 
 } // namespace tutti::engine

@@ -1,11 +1,11 @@
 #include "runtime/engine/rules/job/http_polling.hpp"
 
+#include "runtime/engine/rules/job/request_escaping.hpp"
 #include "runtime/model/json.hpp"
 
 #include <boost/json/value.hpp>
 
 #include <algorithm>
-#include <cctype>
 
 // Lets an HTTP step submit work once and then poll it. The ID from the first response is stored, so
 // later requests ask for the status instead of submitting again. The status URL always has the
@@ -16,17 +16,6 @@ namespace {
 
 constexpr std::string_view id_placeholder = "{id}";
 constexpr std::size_t polled_id_max_chars = 1024;
-
-std::string encode_path_segment(std::string_view text) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
-  std::string out;
-  for (const unsigned char character : text)
-    if (std::isalnum(character) != 0 || character == '-' || character == '_' || character == '.')
-      out += static_cast<char>(character);
-    else
-      out += {'%', digits[character / 16], digits[character % 16]};
-  return out;
-}
 
 std::string string_field(const model::value_map& fields, std::string_view name) {
   const auto* field = fields.find(name);
@@ -39,7 +28,7 @@ std::string string_field(const model::value_map& fields, std::string_view name) 
 std::string http_polling::status_url(std::string_view id) const {
   auto path = status_path;
   return origin
-         + path.replace(path.find(id_placeholder), id_placeholder.size(), encode_path_segment(id));
+         + path.replace(path.find(id_placeholder), id_placeholder.size(), percent_encoded(id));
 }
 
 result<std::string> http_polling::read_id(std::string_view response_body) const {

@@ -9,6 +9,8 @@
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/rules/job/hook_escaping.hpp"
 #include "runtime/engine/rules/job/hook_placeholders.hpp"
+#include "runtime/engine/rules/job/inserted_values.hpp"
+#include "runtime/engine/rules/job/request_escaping.hpp"
 #include "runtime/engine/state/step_failure.hpp"
 #include "runtime/model/step_types/connections.hpp"
 #include "runtime/params/defaults.hpp"
@@ -30,6 +32,15 @@ namespace {
 bool changes_steps(const params::operator_defaults* x, model::step_type type) {
   const auto changed = params::overrides_of(x, type);
   return x && (!x->step.empty() || (changed.by_type && !changed.by_type->empty()));
+}
+
+/// Escapes the values in requests and messages, and rejects those that could run as code.
+result<model::param_map> with_values_as_data(model::param_map evaluated, const step_scope& in) {
+  TUTTI_TRY(check_pasted_code(evaluated, in));
+  auto escaped = escape_request(std::move(evaluated), in);
+  if (escaped && in.definition->runs_on)
+    return escape_chat_message(*std::move(escaped), in);
+  return escaped;
 }
 
 } // namespace
@@ -81,8 +92,8 @@ bool params_gate::evaluate() {
             definition, *params, {in.run_params, in.restart_params});
           !ok)
         params = ok.error();
-    if (params && definition.runs_on)
-      params = escape_inserted_values(std::move(*params), in);
+    if (params)
+      params = with_values_as_data(std::move(*params), in);
     if (!params) {
       attempt_.internal_failure(params.error());
       return false;
