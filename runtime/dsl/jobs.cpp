@@ -164,6 +164,16 @@ std::optional<std::vector<model::tag>> read_tags(const entry& item, const path& 
   return tags;
 }
 
+bool may_mean_months(std::string_view text) {
+  const auto count = digits_at(text, 0);
+  return count > 0 && trimmed(text.substr(count)) == "M";
+}
+
+std::string months_message(std::string_view text) {
+  return quoted(text) + " may mean months or minutes; write " + std::string{text.substr(0, digits_at(text, 0))}
+         + "min, or days such as 30d. A monthly schedule is a cron expression, such as \"@monthly\"";
+}
+
 std::optional<model::parsable_long> read_time(const entry& item, const path& where, report& out,
                                               bool keep_number) {
   const member_reader member{item, where, out};
@@ -178,7 +188,15 @@ std::optional<model::parsable_long> read_time(const entry& item, const path& whe
   const auto in_part = model::duration_ms(time);
   if (model::has_reference(time) || !in_part)
     return time;
-  if (const auto n = digits_at(*text, 0); n > 0 && text->substr(n) == "M")
+  // Maestro has no `every`, so there is no reading of it to keep.
+  if (item.key.text == "every" && (may_mean_months(*text) || !model::whole_duration_ms(*text))) {
+    if (may_mean_months(*text))
+      out.add(item.at(), where, months_message(*text));
+    else
+      member.wrong("a duration such as 90s, 5min, 1.5h or 1d2h");
+    return time;
+  }
+  if (may_mean_months(*text))
     out.hint(item.at(), where,
              quoted(*text) + " is read as minutes; for months, use days, such as 30d");
   if (const auto whole = model::whole_duration_ms(*text))

@@ -46,6 +46,10 @@ std::optional<std::vector<model::tag>> read_tags(const entry& item, const path& 
 std::optional<model::parsable_long> read_time(const entry& item, const path& where, report& out,
                                               bool keep_number);
 
+/// Whether a duration is written like `1M`, which Maestro reads as a minute.
+bool may_mean_months(std::string_view text);
+std::string months_message(std::string_view text);
+
 /// An item of a list of jobs; nothing if it is none, which is reported.
 std::optional<job> read_item(const node& item, const path& where, reading& in);
 

@@ -218,7 +218,7 @@ std::optional<typed_value> read_literal(const entry& item, const param_key& key,
     return std::nullopt;
   }
   // A type says that no text is meant, but not that 010 is meant to be 8.
-  if (found
+  if (found && item.value.spelling.empty()
       && (!key.type || key.type == param_type::integer || key.type == param_type::long_array)) {
     auto said = hint_at_spelling(item.value, where, out);
     for (std::size_t i = 0; i < item.value.items.size() && !said; ++i)

@@ -5,6 +5,7 @@
 #include "runtime/dsl/keys.hpp"
 #include "runtime/dsl/literals.hpp"
 #include "runtime/model/enum_text.hpp"
+#include "runtime/params/spelling.hpp"
 
 #include <algorithm>
 #include <array>
@@ -214,6 +215,7 @@ void param_collector::add(const entry& item, const path& where) {
       return;
     x.type = literal->type;
     x.literal = std::move(literal->value);
+    params::set_spelling(x, item.value.spelling);
   }
   params_.set(key->name, std::move(x));
 }

@@ -3,6 +3,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/cron/catchup.hpp"
 #include "runtime/dsl/hooks.hpp"
+#include "runtime/dsl/json_forms/json_tree.hpp"
 #include "runtime/dsl/pipelines/cache_key.hpp"
 #include "runtime/dsl/pipelines/defaults.hpp"
 #include "runtime/dsl/pipelines/flow_control_keys.hpp"
@@ -168,6 +169,10 @@ boost::json::value read_retention(const node& x, const path& where, const form_c
     // An author who writes `6m` here means months, and would lose the runs after six minutes.
     if (lower(item.value.text).ends_with('m'))
       member_reader{item, here, ctx.in.out}.wrong("days such as 180d, or minutes such as 30min");
+    // Only JSON has ages in seconds.
+    if (resolve(item.value).integer != 0 && item.value.at != unknown_place)
+      member_reader{item, here, ctx.in.out}.wrong("an age with a unit, such as " + item.value.text
+                                                  + "d");
     all.get_object()[item.key.text] = time_member(item, here, ctx.in.out);
   }
   return all;

@@ -28,6 +28,7 @@ struct node {
   std::string tag;            ///< a tag that has no meaning here, such as `!!python/tuple`
   std::vector<node> items;    ///< of a list
   std::vector<entry> entries; ///< of a map, in document order
+  std::string spelling{};     ///< of numbers whose param is to remember how they are written
 
   /// The entry of a map, or null.
   const entry* find(std::string_view key) const;

@@ -18,6 +18,7 @@
 #include "runtime/params/merge.hpp"
 #include "runtime/params/pass_down.hpp"
 #include "runtime/params/shadowing.hpp"
+#include "runtime/params/spelling.hpp"
 #include "runtime/params/stored_list.hpp"
 #include "runtime/params/typed_reference.hpp"
 
@@ -212,6 +213,7 @@ status evaluation::evaluate(std::string_view name, param& x) {
     // A literal must have the type of its param.
     x.type = type;
     x.literal = to_final_definition(x).literal;
+    set_spelling(x, read_spelling_);
   }
   add_note(x, note);
   return unit{};
@@ -310,9 +312,35 @@ result<value> evaluation::run_expression(std::string_view name, std::string_view
   return failed_expression("evaluation", name, expression, out.error());
 }
 
+/// Resolves names as the evaluation does, but a number to the way in which it was written.
+class evaluation::spelling_scope final : public scope {
+public:
+  explicit spelling_scope(evaluation& outer) : outer_(outer) {}
+
+  result<value> resolve(std::string_view name) override {
+    outer_.read_spelling_.clear();
+    auto found = outer_.resolve(name);
+    if (found && is_spelling_of(outer_.read_spelling_, *found))
+      return value{outer_.read_spelling_};
+    return found;
+  }
+
+  result<value> call(std::string_view function, const std::vector<std::string>& args) override {
+    return outer_.call(function, args);
+  }
+
+private:
+  evaluation& outer_;
+};
+
+result<std::string> evaluation::interpolated(std::string_view text) {
+  spelling_scope names{*this};
+  return interpolate(text, names);
+}
+
 result<value> evaluation::literal_result(const value& x) {
   if (const auto* text = x.as<std::string>()) {
-    auto out = interpolate(*text, *this);
+    auto out = interpolated(*text);
     if (!out)
       return out.error();
     return value{*std::move(out)};
@@ -321,7 +349,7 @@ result<value> evaluation::literal_result(const value& x) {
     std::vector<std::string> out;
     out.reserve(texts->size());
     for (const auto& text : *texts) {
-      auto item = interpolate(text, *this);
+      auto item = interpolated(text);
       if (!item)
         return item.error();
       out.push_back(*std::move(item));
@@ -331,8 +359,8 @@ result<value> evaluation::literal_result(const value& x) {
   if (const auto* entries = x.as<model::string_map>()) {
     model::string_map out;
     for (const auto& [key, text] : *entries) {
-      auto name = interpolate(key, *this);
-      auto item = name ? interpolate(text, *this) : name;
+      auto name = interpolated(key);
+      auto item = name ? interpolated(text) : name;
       if (!item)
         return item.error();
       if (out.contains(*name))

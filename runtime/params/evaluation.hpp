@@ -79,6 +79,7 @@ private:
   error cyclic(std::string_view name) const;
   result<model::value> run_expression(std::string_view name, std::string_view expression);
   result<model::value> raw_result(std::string_view name, const model::param& x);
+  result<std::string> interpolated(std::string_view text);
   result<model::value> literal_result(const model::value& x);
   result<model::value> map_result(const model::param_map& entries);
 
@@ -94,6 +95,7 @@ private:
   result<model::value> ask_host(std::string_view function, const std::vector<std::string>& args);
 
   class marking_scope;
+  class spelling_scope;
 
   /// Adds the origin of an evaluated param to `origin_`, and returns its result.
   const model::value& read_result(const model::param& x);
@@ -112,6 +114,7 @@ private:
   const surroundings& around_;
   std::vector<std::string_view> chain_;        ///< what is being evaluated, outermost first
   std::size_t paged_list_reads_ = 0;
+  std::string read_spelling_;                  ///< of the param that was read last
   bool met_cycle_ = false;                     ///< the failure that is on its way up is a cycle
   std::vector<const model::param*> postponed_; ///< could not be evaluated ahead of their turn
   model::param_origin origin_ = 0; ///< of what the current param or entry has read so far

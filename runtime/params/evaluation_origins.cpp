@@ -1,6 +1,7 @@
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/params/evaluation.hpp"
 #include "runtime/params/interpolate.hpp"
+#include "runtime/params/spelling.hpp"
 #include "runtime/params/stored_list.hpp"
 
 #include <utility>
@@ -56,6 +57,7 @@ private:
 
 const model::value& evaluation::read_result(const model::param& x) {
   origin_ |= x.origin;
+  read_spelling_ = spelling_of(x);
   paged_list_reads_ += is_paged_list(*x.evaluated_result) ? 1 : 0;
   return *x.evaluated_result;
 }

@@ -1,6 +1,7 @@
 #include "runtime/params/pass_down.hpp"
 
 #include "runtime/params/interpolate.hpp"
+#include "runtime/params/spelling.hpp"
 #include "runtime/params/limits.hpp"
 #include "runtime/params/merge.hpp"
 
@@ -140,9 +141,11 @@ param to_child_definition(const param& evaluated, const param& definition) {
 }
 
 void strip_results(param& x) {
+  const auto spelling = spelling_of(x);
   x.evaluated_result.reset();
   x.evaluated_time.reset();
   x.meta.clear();
+  set_spelling(x, spelling);
 }
 
 } // namespace

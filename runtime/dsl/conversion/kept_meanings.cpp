@@ -1,7 +1,9 @@
 #include "runtime/dsl/conversion/kept_meanings.hpp"
 
 #include "runtime/dsl/conversion/source_editor.hpp"
+#include "runtime/dsl/scalar.hpp"
 #include "runtime/dsl/strict/owners.hpp"
+#include "runtime/model/enum_text.hpp"
 #include "runtime/model/names/worker_type.hpp"
 #include "runtime/params/typed_reference.hpp"
 
@@ -39,6 +41,20 @@ void declare_string_arguments(const model::step_types::param_spec& spec, const n
       declare_string_arguments(inner, setting->value, editor);
 }
 
+/// Writes `no` as `false` and `010` as `8`, because the strict format reads them as strings.
+void spell_out_scalars(const node& value, source_editor& editor) {
+  for (const auto& item : value.items)
+    spell_out_scalars(item, editor);
+  for (const auto& item : value.entries)
+    spell_out_scalars(item.value, editor);
+  if (value.kind != node_kind::scalar)
+    return;
+  const auto kind = resolve(value).kind;
+  if ((kind == scalar_kind::boolean || kind == scalar_kind::integer)
+      && !model::equal_any_case(plain_text(value), value.text))
+    editor.rename_key({.key = value, .value = {}}, plain_text(value));
+}
+
 /// In Maestro's format, an unknown type is that of a worker, and `type_version` does not select the
 /// version of a template in Maestro's form.
 void spell_out_type(const node& job, const template_lookup& find_template, bool may_fix_version,
@@ -70,6 +86,9 @@ std::string with_maestros_meanings(const std::string& yaml, const template_looku
   // This param selects the version of each step that names none.
   const auto may_fix_version = yaml.find("job_template_version") == std::string::npos;
   const auto visit = [&](const strict::param_owner& owner) {
+    for (const auto* key : {"params", "loop_params"})
+      if (const auto* values = owner.map.find(key))
+        spell_out_scalars(values->value, editor);
     if (!owner.kind)
       return;
     if (const auto* declared = owner.map.find("params"))

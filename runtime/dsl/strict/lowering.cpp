@@ -6,6 +6,8 @@
 #include "runtime/dsl/scalar.hpp"
 #include "runtime/dsl/short_forms.hpp"
 #include "runtime/dsl/strict/effects.hpp"
+#include "runtime/dsl/strict/local_variables.hpp"
+#include "runtime/dsl/strict/scalars.hpp"
 #include "runtime/dsl/strict/scripts.hpp"
 #include "runtime/dsl/strict/structure.hpp"
 #include "runtime/model/blob.hpp"
@@ -116,6 +118,8 @@ void lower_document(node& document, reading& in) {
   if (!in.out.empty())
     return;
   check_extra_info(document, in.out);
+  keep_written_scalars(*workflow, in.out);
+  separate_local_variables(*workflow);
   script_lowering scripts{*workflow, in};
   for_each_owner(*workflow, in,
                  {.visit = [&](param_owner& owner) { lower_owner(owner, scripts, in); }});
