@@ -1,11 +1,10 @@
 #include "tools/ctl/run_param.hpp"
 
-#include "config/options/nearest.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/model/decimals.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/params/defaults.hpp"
-#include "runtime/params/known_params.hpp"
+#include "runtime/params/spelling.hpp"
 #include "tools/ctl/api/address.hpp"
 #include "tools/ctl/output/json_view.hpp"
 
@@ -161,18 +160,15 @@ void add_params_of_step(const json_value& level, const std::string& step_id, jso
     }
 }
 
-/// The id of a step whose own param of this name takes nothing from that of the run, or empty.
-std::string step_that_hides(const json_value& level, const std::string& name) {
-  for (const auto& wrapped : elements_of(level, "steps"))
-    for (const auto* kind : {"step", "foreach", "while", "subworkflow", "template"}) {
-      const auto& step = member(wrapped, kind);
-      const auto& own = member(member(member(step, "params"), name), "value");
-      if (!own.is_null() && model::to_text(own).find('$') == std::string::npos)
-        return text_of(step, "id");
-      if (auto id = step_that_hides(step, name); !id.empty())
-        return id;
-    }
-  return {};
+/// So that `3.10` and `007` reach a script as they are typed, also where the param is a number.
+void keep_spelling(json::object& param, std::string_view text) {
+  const auto* value = param.if_contains("value");
+  if (value == nullptr || !value->is_number())
+    return;
+  const auto plain = value->is_double() ? model::plain_double_text(value->get_double())
+                                        : model::to_text(*value);
+  if (plain != text && !text.starts_with('"'))
+    param[params::spelling_field] = text;
 }
 
 } // namespace
@@ -180,7 +176,7 @@ std::string step_that_hides(const json_value& level, const std::string& name) {
 result<json::object> read_param(std::string_view text, const json_value& declared) {
   const auto type = text_of(declared, "type");
   const auto readable = read_json(text);
-  const auto in_quotes = text.starts_with('"') && readable;
+  const auto in_quotes = text.starts_with('"') && readable && type != "STRING";
   if (auto value = value_as(type, json::value(text)); value && !in_quotes)
     return definition(type, *std::move(value));
   const auto structured = text.starts_with('[') || text.starts_with('{');
@@ -220,6 +216,8 @@ result<json::object> read_params(const std::vector<std::string>& texts,
                            known ? *known : json_value{});
     if (!made)
       return bad_request("-p " + text + ": " + made.error().message);
+    keep_spelling(*made, std::string_view{text}.substr(name.size() + 1));
+    mark_as_literal(*made);
     params[name] = *std::move(made);
   }
   return params;
@@ -244,6 +242,7 @@ result<json::object> read_param_flags(const arguments& given, const json::object
                   : result<json::object>{definition("STRING", json::value(value))};
     if (!made)
       return bad_request("--literal " + text + ": " + made.error().message);
+    keep_spelling(*made, value);
     mark_as_literal(*made);
     params[name] = *std::move(made);
   }
@@ -265,34 +264,15 @@ json::object declared_params(const server_link& link, const std::string& workflo
   return out;
 }
 
-std::vector<std::string> param_hints(const json_value& workflow, const json::object& given,
-                                     std::vector<std::string>* unknown) {
-  const auto known = params::known_param_names(workflow);
-  const auto whole = model::to_text(workflow);
+std::vector<std::string> date_param_hints(const json::object& params) {
   std::vector<std::string> out;
-  for (const auto& x : given) {
+  for (const auto& x : params) {
     const std::string name{x.key()};
     if (const auto* date = params::find_default(params::system_defaults(), name);
-        date && (!date->from.empty() || name == "DERIVED_RUN_TS") && !given.contains("RUN_TS"))
+        date && (!date->from.empty() || name == "DERIVED_RUN_TS") && !params.contains("RUN_TS"))
       out.push_back("-p " + name
                     + " does not move the other built-in dates; they follow RUN_TS (milliseconds "
                       "since 1970), which 'tutti run --date' and 'tutti backfill' set");
-    // The value of a MAP has definitions, which may be literals.
-    if (text_of(x.value(), "type") != "MAP"
-        && model::to_text(member(x.value(), "value")).find("$$") != std::string::npos)
-      out.push_back("-p " + name + " arrives with $ for each $$; to keep both, use --literal");
-    if (workflow.is_null() || std::find(known.begin(), known.end(), name) != known.end())
-      continue;
-    if (const auto id = step_that_hides(workflow, name); !id.empty())
-      out.push_back(
-        ("-p sets params of the workflow; step '" + id + "' keeps its own value of ").append(name));
-    else if (auto warning = params::unknown_param_warning(name, whole,
-                                                          config::did_you_mean(name, known));
-             !warning.empty()) {
-      out.push_back(std::move(warning));
-      if (unknown)
-        unknown->push_back(name);
-    }
   }
   return out;
 }

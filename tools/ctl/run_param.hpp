@@ -28,7 +28,7 @@ result<boost::json::object> read_params(const std::vector<std::string>& texts,
                                         const boost::json::object& declared = {});
 
 inline constexpr flag literal_flag{"literal", 0, "NAME=VALUE",
-                                   "as -p, but $ and quotes have no special meaning"};
+                                   "as -p, but an undeclared param is always a string"};
 
 /// The values of `-p` and `--literal`.
 std::vector<std::string> param_texts(const arguments& given);
@@ -37,8 +37,8 @@ inline bool sets_params(const arguments& given) {
   return given.has("param") || given.has(literal_flag.name);
 }
 
-/// `-p` and `--literal` to the member `run_params`. A literal is a string, unless `declared` has
-/// another type for it.
+/// `-p` and `--literal` to the member `run_params`, in which `$` is no reference. The value of
+/// `--literal` is a string, unless `declared` has another type for it.
 result<boost::json::object> read_param_flags(const arguments& given,
                                              const boost::json::object& declared = {});
 
@@ -51,9 +51,7 @@ json_value stored_workflow(const server_link& link, const std::string& workflow_
 boost::json::object declared_params(const server_link& link, const std::string& workflow_id,
                                     const std::string& version, const std::string& step_id = {});
 
-/// A sentence for each given param that the workflow does not know. `unknown` gets the
-/// names that are probably misspelled.
-std::vector<std::string> param_hints(const json_value& workflow, const boost::json::object& given,
-                                     std::vector<std::string>* unknown = nullptr);
+/// A sentence for each built-in date that is set without the others.
+std::vector<std::string> date_param_hints(const boost::json::object& params);
 
 } // namespace tutti::ctl

@@ -3,6 +3,7 @@
 #include "actors/api/preconditions.hpp"
 #include "actors/api/runs/planned_action.hpp"
 #include "actors/api/runs/start_check.hpp"
+#include "actors/api/runs/unknown_params.hpp"
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/api/trials/callers.hpp"
 #include "actors/http/errors.hpp"
@@ -168,12 +169,11 @@ std::string_view status_after(stop_kind kind) {
 
 void start(bool dry_run, const api_deps& deps, const request& asked, const responder& to) {
   param_reader read{asked};
-  auto requested = read_start(deps, asked);
+  auto requested = read_start(deps, asked, dry_run || requests_validation(asked));
   if (!requested)
     return to(to_response(requested.error()));
   auto& order = *requested;
   const auto with_ids = read.flag("existing_ids", false);
-  const auto with_warnings = read.flag("warnings", false);
   if (read.refusal())
     return to(*read.refusal());
   if (dry_run) {
@@ -182,15 +182,10 @@ void start(bool dry_run, const api_deps& deps, const request& asked, const respo
                                 *engine::make_message(std::move(order)));
     return to(ok ? json_response(json::object{{"valid", true}}) : to_response(ok.error()));
   }
-  const auto warnings = with_warnings
-                          ? start_warnings(deps, read.required_text("workflowId"), order)
-                          : std::vector<std::string>{};
   deps.ask(engine::workflow_entity(read.required_text("workflowId")),
            engine::make_message(std::move(order)),
-           [to, with_ids, warnings](result<engine::answer> got) {
+           [to, with_ids](result<engine::answer> got) {
              auto* run = got ? std::get_if<engine::started>(&*got) : nullptr;
-             if (run)
-               run->warnings.insert(run->warnings.end(), warnings.begin(), warnings.end());
              if (with_ids && run && run->known_instance_id != 0) {
                run->instance_id = run->known_instance_id;
                run->run_id = run->known_run_id;

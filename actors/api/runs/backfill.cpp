@@ -5,6 +5,7 @@
 #include "actors/api/named_values.hpp"
 #include "actors/api/runs/backfill_reply.hpp"
 #include "actors/api/runs/start_check.hpp"
+#include "actors/api/runs/unknown_params.hpp"
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/security/authorization/checks.hpp"
@@ -85,6 +86,7 @@ result<views::backfill_request> read_backfill_request(const api_deps& deps, cons
       return error{ec::bad_request, validation_failure, std::move(found)};
     access::mark_supplied(*read);
     TUTTI_TRY(check_param_rights(req, out.workflow_id, "default", *read));
+    TUTTI_TRY(check_param_names(deps, out.workflow_id, "default", *read));
     out.run_params = std::move(*read);
   }
   return out;

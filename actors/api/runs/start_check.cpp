@@ -2,19 +2,17 @@
 
 #include "actors/api/environments/bodies.hpp"
 #include "actors/api/preconditions.hpp"
+#include "actors/api/runs/unknown_params.hpp"
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/api/trials/callers.hpp"
 #include "actors/http/errors.hpp"
-#include "config/options/nearest.hpp"
 #include "runtime/engine/entities/workflow/entity.hpp"
 #include "runtime/model/json.hpp"
-#include "runtime/params/known_params.hpp"
-
-#include <algorithm>
 
 namespace tutti::http {
 
-result<engine::start_run> read_start(const api_deps& deps, const request& req) {
+result<engine::start_run> read_start(const api_deps& deps, const request& req,
+                                     bool rejects_unknown_params) {
   param_reader read{req};
   const auto workflow_id = read.required_text("workflowId");
   auto body = TUTTI_TRY(read_body<model::workflow_start_request>(req, "WorkflowStartRequest"));
@@ -34,6 +32,8 @@ result<engine::start_run> read_start(const api_deps& deps, const request& req) {
   start.uuid = body.request_id ? *body.request_id : deps.make_uuid();
   start.request = std::move(body);
   TUTTI_TRY(check_start_rights(req, workflow_id, start));
+  if (rejects_unknown_params && start.request.run_params)
+    TUTTI_TRY(check_param_names(deps, workflow_id, start.version, *start.request.run_params));
   start.trial_user = TUTTI_TRY(trial_user_of(deps, req));
   confine_start(req, workflow_id, start);
   start.expected_version = TUTTI_TRY(read_expected_version(req));
@@ -58,37 +58,6 @@ status check_start(const api_deps& deps, const std::string& workflow_id,
     return error{ec::unavailable, "cannot check the start: workflow [" + workflow_id
                                     + "] is changing, or passes it on to a trial"};
   return unit{};
-}
-
-std::vector<std::string> start_warnings(const api_deps& deps, const std::string& workflow_id,
-                                        const engine::start_run& start) {
-  // Each unknown name is compared with all known ones, and searched in the definition.
-  constexpr int unknown_names_max = 20;
-  const auto& supplied = start.request.run_params;
-  if (!supplied || supplied->empty())
-    return {};
-  const auto definition = definition_named(deps, workflow_id, start.version);
-  const auto is_declared = [&](const auto& param) {
-    return definition->params && definition->params->contains(param.first);
-  };
-  if (!definition || definition->steps.empty()
-      || std::all_of(supplied->begin(), supplied->end(), is_declared))
-    return {};
-  const auto workflow = model::to_json(*definition);
-  const auto known = params::known_param_names(workflow);
-  const auto workflow_json = model::to_text(workflow);
-  std::vector<std::string> warnings;
-  auto unknown_count = 0;
-  for (const auto& param : *supplied) {
-    const auto& name = param.first;
-    if (std::ranges::count(known, name) > 0 || ++unknown_count > unknown_names_max)
-      continue;
-    if (auto warning = params::unknown_param_warning(name, workflow_json,
-                                                     config::did_you_mean(name, known));
-        !warning.empty())
-      warnings.push_back(std::move(warning));
-  }
-  return warnings;
 }
 
 } // namespace tutti::http

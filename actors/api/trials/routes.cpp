@@ -2,6 +2,7 @@
 
 #include "actors/api/environments/bodies.hpp"
 #include "actors/api/environments/store.hpp"
+#include "actors/api/runs/unknown_params.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/api/trials/callers.hpp"
@@ -95,8 +96,10 @@ result<engine::start_trial> make_step_trial(const api_deps& deps, const request&
   trial->request.properties = state->snapshot.properties;
   trial->start.request = std::move(body);
   trial->start.request.persist_failed_run = false;
-  if (auto& params = trial->start.request.run_params)
+  if (auto& params = trial->start.request.run_params) {
     TUTTI_TRY(check_param_rights(req, id, version, *params));
+    TUTTI_TRY(check_param_names(deps, id, version, *params));
+  }
   set_trial_caller(deps, req, trial->start);
   return trial;
 }

@@ -111,8 +111,9 @@ caf::expected<planned_request> request_for(const restart& x) {
                            {"request_id", request_uuid(x.request_id)}};
   if (const auto why = put_values(body, "run_params", x.params, value_form::literal))
     return why;
-  planned_request out{
-    {0, "POST", path_of(x.workflow, x.instance) + "/actions/restart", serialize(body)}};
+  planned_request out{{0, "POST",
+                       path_of(x.workflow, x.instance) + "/actions/restart?validate=true",
+                       serialize(body)}};
   out.add_preconditions(x.plan_id, "expected_run_id", x.expected_run);
   return out;
 }
@@ -179,7 +180,7 @@ void perform(channel& by, const start& x, const reply_to<started>& then) {
   if (const auto why = put_values(body, "run_params", x.params, value_form::literal))
     return then(why);
   const auto target = path_of(x.workflow) + "/versions/" + percent_encode(x.version)
-                      + "/actions/start?warnings=true";
+                      + "/actions/start?validate=true";
   make_run(by, x.workflow, {0, "POST", target, serialize(body)}, request_id, then);
 }
 

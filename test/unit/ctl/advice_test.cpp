@@ -111,18 +111,6 @@ TEST_CASE("push and run give hints on standard error") {
   }
 }
 
-TEST_CASE("a param of a run that looks misspelt gets a hint") {
-  fake_server server;
-  shell sh;
-  scratch_file file{".yaml", std::string{yaml}};
-  (void)sh.run({"run", file.name(), "-p", "limt=5", "-p", "other=1", "-s", server.url()});
-  CHECK(contains(sh.complained(),
-                 "no param 'limt', so it is added as a new one; did you mean 'limit'?"));
-  CHECK(contains(sh.complained(), "no param 'other'"));
-  (void)sh.run({"run", file.name(), "-p", "limit=5", "-s", server.url()});
-  CHECK_FALSE(contains(sh.complained(), "new one"));
-}
-
 TEST_CASE("an unknown id leads to the list of workflows") {
   fake_server server;
   shell sh;

@@ -67,6 +67,17 @@ TEST_CASE("JSON that is not readable is refused with a way out") {
   CHECK(made("[1,").find("to pass it as a string, quote it") != std::string::npos);
 }
 
+TEST_CASE("a value of -p arrives as it is typed") {
+  const boost::json::object declared{{"word", {{"type", "STRING"}}},
+                                     {"quote", {{"type", "STRING"}}},
+                                     {"release", {{"type", "DOUBLE"}}}};
+  const auto params = read_params({"word=pa$$word", "quote=\"hi\"", "release=3.10"}, declared);
+  REQUIRE(params);
+  CHECK(params->at("word").at("literal") == "pa$$word");
+  CHECK(params->at("quote").at("value") == "\"hi\"");
+  CHECK(params->at("release").at("spelling") == "3.10");
+}
+
 TEST_CASE("params are NAME=VALUE, each name once") {
   auto params = read_params({"a=1", "b=x=y", "c="});
   REQUIRE(params.has_value());

@@ -56,7 +56,7 @@ result<boost::json::object> read_restart_params(const invocation& call, const ad
   auto params = read_param_flags(call.given,
                                  object_of(workflow.is_null() ? run : workflow, "params"));
   if (params)
-    TUTTI_TRY(confirm_params(call, workflow, *params, "Warning: "));
+    print_param_warnings(call, *params, "Warning: ");
   return params;
 }
 

@@ -92,7 +92,8 @@ status take_run_params(const invocation& call, run_request& request, const json_
   if (!params)
     return params.error();
   request.params = *std::move(params);
-  return confirm_params(call, workflow, request.params, call.given.words.front() + ": warning: ");
+  print_param_warnings(call, request.params, call.given.words.front() + ": warning: ");
+  return unit{};
 }
 
 exit_code protect_production(invocation& call, run_request& request) {

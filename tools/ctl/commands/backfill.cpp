@@ -273,7 +273,7 @@ result<boost::json::object> backfill_body(const invocation& call) {
   if (sets_params(args)) {
     const auto workflow = stored_workflow(call.link(), args.words.front(), "default");
     auto values = TUTTI_TRY(read_param_flags(args, object_of(workflow, "params")));
-    TUTTI_TRY(confirm_params(call, workflow, values, args.words.front() + ": warning: "));
+    print_param_warnings(call, values, args.words.front() + ": warning: ");
     (*body)["run_params"] = std::move(values);
   }
   return body;

@@ -498,12 +498,8 @@ std::span<const tool> all_tools() {
 
 ctl::arguments param_options(const json_value& arguments) {
   ctl::arguments options;
-  for (const auto& [name, value] : object_of(arguments, "params")) {
-    const auto text = argument_text(value);
-    // A value with a dollar sign is passed as a literal, so that it is not read as a reference.
-    options.flags[text.find('$') == std::string::npos ? "param" : "literal"].push_back(
-      std::string{name} + "=" + text);
-  }
+  for (const auto& [name, value] : object_of(arguments, "params"))
+    options.flags["param"].push_back(std::string{name} + "=" + argument_text(value));
   return options;
 }
 

@@ -37,7 +37,7 @@ struct tool {
 
 std::span<const tool> all_tools();
 
-/// The argument `params` as the options `--param` and `--literal`.
+/// The argument `params` as `--param` options.
 ctl::arguments param_options(const json_value& arguments);
 
 } // namespace tutti::ctl::mcp
