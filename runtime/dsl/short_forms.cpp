@@ -5,6 +5,7 @@
 #include "runtime/cron/dialects.hpp"
 #include "runtime/cron/schedule.hpp"
 #include "runtime/dsl/inference/util_calls.hpp"
+#include "runtime/dsl/json_forms/json_tree.hpp"
 #include "runtime/dsl/near_keys.hpp"
 #include "runtime/dsl/schedule_dates.hpp"
 #include "runtime/dsl/signals/awaited_window.hpp"
@@ -124,6 +125,19 @@ void check_cron(json::object& trigger, const node& text, const node& x, const pa
     trigger["run_in_gap"] = true;
   if (!trigger.contains("every_minute") && cron::needs_every_minute(asked))
     trigger["every_minute"] = true;
+}
+
+/// For an item of `time_triggers`.
+bool cron_meets_gap(const node& item, const form_context& ctx) {
+  const auto* text = item.find("cron");
+  const auto* zone = timezone_entry(item, ctx);
+  if (text == nullptr || zone == nullptr)
+    return false;
+  cron::trigger trigger;
+  trigger.kind = cron::trigger_kind::cron;
+  trigger.cron = text->value.text;
+  trigger.timezone = zone->value.text;
+  return cron::meets_gap(trigger);
 }
 
 /// Makes the trigger an interval, and permits one that is shorter than the usual minimum.
@@ -376,6 +390,9 @@ json::value read_time_triggers(const node& x, const path& where, const form_cont
     if (auto* trigger = all.get_array()[i].if_object()) {
       finish_trigger(*trigger, x.items[i], path{where, i}, ctx);
       read_interval_start(*trigger, x.items[i], path{where, i}, ctx);
+      // Only Maestro's formats skip the time that a change of the clock leaves out.
+      if (ctx.in.strict && x.at != unknown_place && cron_meets_gap(x.items[i], ctx))
+        trigger->emplace("run_in_gap", true);
     }
   warn_about_unused_zones(x, where, ctx);
   return all;

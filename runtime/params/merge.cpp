@@ -3,6 +3,7 @@
 #include "runtime/model/step_types/shell/fail_fast.hpp"
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/kinds.hpp"
+#include "runtime/params/spelling.hpp"
 #include "runtime/params/typed_reference.hpp"
 
 #include <algorithm>
@@ -142,6 +143,12 @@ status merge_value(std::string_view name, const param* baseline, const param& ad
     out.meta.set(std::string{keep_type_field}, "true");
     return unit{};
   }
+  const auto spelling = spelling_of(add);
+  if (baseline && baseline->type == param_type::text && !spelling.empty()) {
+    out.literal = model::value{spelling};
+    return unit{};
+  }
+  set_spelling(out, spelling);
   if (!add.literal || !baseline || baseline->type == add.type)
     return unit{};
   auto own = coerce(name, add.type, *add.literal);

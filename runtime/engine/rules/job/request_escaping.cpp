@@ -250,6 +250,21 @@ private:
   bool escapes_;
 };
 
+/// An expression that joins strings, as an f-string of Python does, hides where its values are.
+status check_computed_url(const model::param& written, const model::value_map& request) {
+  const auto* entries = written.literal ? written.literal->as<model::param_map>() : nullptr;
+  const auto* entry = entries != nullptr ? entries->find("url") : nullptr;
+  const auto* url = request.contains("url") ? request.find("url")->as<std::string>() : nullptr;
+  if (entry == nullptr || url == nullptr
+      || entry->expression.value_or("").find('+') == std::string::npos
+      || (url->find('#') == std::string::npos && !has_dot_segment(*url, 0, url->size())))
+    return unit{};
+  return bad_request(
+    "the computed URL contains # or the segment . or .., so the request would go to "
+    "another path; encode its values with Util.urlEncode, or in Python with "
+    "urllib.parse.quote(value, safe='')");
+}
+
 std::string content_type_of(const model::value_map& request) {
   std::string type;
   const auto* entry = request.find("headers");
@@ -285,6 +300,7 @@ result<model::param_map> escape_request(model::param_map evaluated, const step_s
                     : nullptr;
   if (request == nullptr)
     return evaluated;
+  TUTTI_TRY(check_computed_url(*param, *request));
   const request_builder builder{evaluated, in};
   for (const std::string key : {"url", "status_path", "body"}) {
     const auto entry = written_entry(evaluated, "http", key);
