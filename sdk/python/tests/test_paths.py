@@ -3,6 +3,7 @@
 import os
 import pathlib
 import random
+import zipfile
 
 import pytest
 
@@ -79,6 +80,19 @@ def test_a_damaged_archive_is_rejected_with_its_name(tmp_path):
         except EncodingError as error:
             messages.append(str(error))
     assert sum(message.startswith("cannot unpack the directory") for message in messages) > 50
+
+
+def test_an_untrusted_archive_cannot_expand_without_limit(tmp_path, monkeypatch):
+    monkeypatch.setattr("tutti._values.paths._UNPACKED_BYTES_MAX", 1000)
+    store, zeros = BlobStore(str(tmp_path)), bytes(1 << 20)
+    (tmp_path / "out").mkdir()
+    (tmp_path / "out/zeros").write_bytes(zeros)
+    ref = write_path(str(tmp_path / "out"), store, pytest.fail)
+    assert pathlib.Path(read_path(ref, store), "zeros").read_bytes() == zeros
+    with zipfile.ZipFile(ref["path"], "w", zipfile.ZIP_DEFLATED) as archive:
+        archive.writestr("zeros", zeros)
+    with pytest.raises(EncodingError, match="would unpack to more than"):
+        read_path(ref, store)
 
 
 def test_a_change_of_a_received_copy_warns_unless_it_is_returned(tmp_path, monkeypatch):

@@ -601,17 +601,22 @@ def test_a_function_that_reads_the_files_of_its_steps_is_dynamic(project, body, 
     assert ("an earlier step can change" in compile_workflow(workflow).notice) == is_dynamic
 
 
-def test_limits_cost_the_fullest_directory_and_the_largest_file():
-    found = {f"images/{number}": Change("file") for number in range(changes.FILES_MAX)}
-    found |= {
-        "data/large": Change("file", size=changes.BYTES_MAX),
-        "data/small": Change("file", size=1),
-    }
-    assert changes.drop_excess({}, found) == ["images/*", "data/large"]
+@pytest.mark.parametrize(
+    ("excess", "limit"),
+    [
+        ({f"out/{number}": Change("file") for number in range(changes.FILES_MAX)}, "10,000 files"),
+        ({"out/large": Change("file", size=changes.BYTES_MAX)}, "1 GiB"),
+    ],
+    ids=["count", "size"],
+)
+def test_changes_over_a_limit_fail_unless_they_travel_another_way(excess, limit):
+    found = excess | {"small": Change("file", size=1)}
+    with pytest.raises(TuttiError, match=f"later steps cannot get out/.*limited to {limit}"):
+        changes.enforce_limits({}, dict(found))
+    changes.enforce_limits({}, found, lambda name: name.startswith("out/"))
     assert {name: change.kind for name, change in found.items()} == {
-        "images/*": "lost",
-        "data/large": "lost",
-        "data/small": "file",
+        "out/*": "lost",
+        "small": "file",
     }
 
 

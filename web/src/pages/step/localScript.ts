@@ -5,6 +5,8 @@ import { toJson, valueText } from '../../lib/json';
 /** Linux refuses longer variables; such a param is only in the file, as it is on the server. */
 const VARIABLE_MAX_BYTES = 128_000;
 
+const DEFAULT_SHELL = 'bash -euo pipefail';
+
 /** A script that runs a shell step on the user's machine, with the params of one attempt. */
 export function localScript(params: Params) {
   const values = Object.fromEntries(
@@ -18,10 +20,10 @@ export function localScript(params: Params) {
   );
   const program =
     script === undefined
-      ? [(Array.isArray(command) ? command : ['/bin/sh', '-c', command]).map(quote).join(' ')]
+      ? [(Array.isArray(command) ? command : [...DEFAULT_SHELL.split(' '), '-c', command]).map(quote).join(' ')]
       : [
           `printf %s ${quote(script)} > "$TUTTI_FOLDER/script"`,
-          `set -- ${quote(interpreter ?? /^#!\s*(.+)/.exec(valueText(script))?.[1] ?? '/bin/sh')}`,
+          `set -- ${quote(interpreter ?? /^#!\s*(.+)/.exec(valueText(script))?.[1] ?? DEFAULT_SHELL)}`,
           // Unless the whole string names a program, it has options.
           'command -v "$1" > /dev/null || set -- env -S "$1"',
           '"$@" "$TUTTI_FOLDER/script"',

@@ -58,6 +58,14 @@ from tutti._values.store import BlobStore
 from tutti.errors import EncodingError, TuttiError
 
 
+def _mark_shell_code(step: Json) -> None:
+    """As in runtime/model/push_defaults.cpp. The node itself sends a mail."""
+    params = step.get("params", {})
+    if step.get("type") == "Shell" and "MAIL_TO" not in params.get("env", {}).get("value", ()):
+        for name in params.keys() & {"script", "command"}:
+            params[name] = params[name] | {"fail_fast": True}
+
+
 @dataclass
 class CallerState:
     """What a Python step cannot get by importing its module."""
@@ -159,6 +167,9 @@ class CallCompiler:
         )
         (kind, step), *hook_steps = map(writer.write, nodes)
         resolve_input_files(step, current_lane())
+        # A call gets no defaults of a push.
+        for _, fields in [(kind, step), *hook_steps]:
+            _mark_shell_code(fields)
         # The driver keeps the node until the run ends, so release the argument values.
         node.args = {}
         modules = [self._module] if self._module else []

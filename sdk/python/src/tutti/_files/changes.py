@@ -3,22 +3,31 @@
 Each step has its own copy of the project, and what it changes there is passed to later steps. A
 step's changes map relative names to `Change`. Each records the content that it has replaced, so
 `merge` can tell a sequence of edits from two parallel steps that have changed the same file. In
-such a conflict, the later change wins and the run gets a warning. What exceeds the limits stays on
-record as `lost`, so that later steps do not get an older version instead.
+such a conflict, the later change wins and the run gets a warning. A file that cannot be passed on
+stays on record as `lost`, so that later steps do not get an older version instead.
 """
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterable
 from typing import Literal, NamedTuple
 
 from tutti._values.store import BlobRef
+from tutti.errors import TuttiError
 
 FILES_MAX = 10_000
 BYTES_MAX = 1 << 30
-OVER_LIMIT = f"the changes of a run are limited to {FILES_MAX:,} files and {BYTES_MAX >> 30} GiB"
 _NAMED_MAX = 4
+
+
+class LimitExceeded(TuttiError):
+    tutti_retryable = False
+
+    def __init__(self, names: Iterable[str], cause: str) -> None:
+        super().__init__(
+            f"later steps cannot get {listed(names)}, because {cause}. Return the Path of a large file or "
+            "directory, or use object storage. For scratch files, use tempfile"
+        )
 
 
 class Change(NamedTuple):
@@ -98,37 +107,36 @@ def merged(parts: Iterable[Changes]) -> Changes:
     return changes
 
 
-def drop_excess(earlier: Changes, changes: Changes) -> list[str]:
-    """Marks the fullest directories and the largest files of `changes` as lost, until all fit into the limits. Returns their names."""
-    dropped = []
-    # First drop the entries that change nothing, such as reads.
-    if len(earlier | changes) > FILES_MAX:
-        for name in [
-            name for name, change in changes.items() if not change.content and not change.replaces
-        ]:
+def _excess(earlier: Changes, changes: Changes) -> str:
+    """Names the limit that the changes exceed together, if any."""
+    if len(both := earlier | changes) > FILES_MAX:
+        return f"{FILES_MAX:,} files"
+    size = sum(change.size for change in both.values())
+    return f"{BYTES_MAX >> 30} GiB" if size > BYTES_MAX else ""
+
+
+def enforce_limits(
+    earlier: Changes, changes: Changes, is_unneeded: Callable[[str], bool] = lambda _: False
+) -> None:
+    """Raises `LimitExceeded` unless all changes fit. To make them fit, it removes those that change
+    nothing, and marks as lost those that `is_unneeded` selects.
+    """
+    if not _excess(earlier, changes):
+        return
+    for name, change in list(changes.items()):
+        if not change.content and not change.replaces:
             del changes[name]
-    # Group the new files by their top directory, as in "out/*", and drop the largest groups.
-    added = {
-        name: name[: name.find("/") + 1] + "*"
-        for name, change in changes.items()
-        if name not in earlier and not change.is_pushed
-    }
-    excess = len(earlier | changes) - FILES_MAX
-    for pattern, count in Counter(added.values()).most_common():
-        if excess > 0:
-            dropped.append(pattern)
-            excess -= count
-    patterns = set(dropped)
-    for name in (name for name, pattern in added.items() if pattern in patterns):
-        del changes[name]
-    changes.update(dict.fromkeys(dropped, Change("lost")))
-    size = sum(change.size for change in merged([earlier, changes]).values())
-    for name, change in sorted(changes.items(), key=lambda entry: -entry[1].size):
-        if size > BYTES_MAX and change.size:
-            size -= change.size
+    for name, change in list(changes.items()) if _excess(earlier, changes) else ():
+        if not (change.is_log or is_unneeded(name)):
+            continue
+        if name in earlier or change.is_pushed:
             changes[name] = Change("lost", replaces=change.replaces, is_pushed=change.is_pushed)
-            dropped.append(name)
-    return dropped
+        else:
+            # One entry for all new files of a directory, as in "out/*".
+            del changes[name]
+            changes[name[: name.find("/") + 1] + "*"] = Change("lost")
+    if limit := _excess(earlier, changes):
+        raise LimitExceeded(changes, f"the changes of a run are limited to {limit}")
 
 
 def state_names(changes: Changes) -> list[str]:

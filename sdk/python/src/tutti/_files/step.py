@@ -25,9 +25,8 @@ from typing import Any, ClassVar
 
 from tutti._files import state
 from tutti._files.changes import (
-    OVER_LIMIT,
     Changes,
-    drop_excess,
+    enforce_limits,
     listed,
     merge,
     merged,
@@ -164,7 +163,7 @@ class StepFiles:
         """
         warn_about_conflicts({name for part in parts for name in merge(self._own, part)})
         if self._own:
-            _warn_about_losses(dict.fromkeys(drop_excess(self._all, self._own), OVER_LIMIT))
+            enforce_limits(self._all, self._own)
             merge(self._all, self._own)
 
     def _without_uncached(self, changes: Changes) -> Changes:
@@ -234,7 +233,7 @@ class StepFiles:
         content.
         """
         assert self.directory
-        _warn_about_losses(dict.fromkeys(drop_excess(self._all, changes), OVER_LIMIT))
+        enforce_limits(self._all, changes)
         written = [
             name
             for name, new in changes.items()
@@ -302,9 +301,14 @@ class StepFiles:
         from tutti._files.upload import upload
 
         declared = set(output_paths(self._patterns, self.directory.start))
-        losses, kept = (
-            upload(changes, self._all, root, store, self._secrets),
-            declared.union(returned),
+        kept = declared.union(returned)
+        losses = upload(
+            changes,
+            self._all,
+            root,
+            store,
+            self._secrets,
+            lambda name: is_among(f"{root}/{name}", kept),
         )
         _warn_about_losses(
             {name: cause for name, cause in losses.items() if not is_among(f"{root}/{name}", kept)}

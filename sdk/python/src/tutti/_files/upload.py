@@ -6,21 +6,32 @@ import mmap
 import os
 import re
 import shutil
+from collections.abc import Callable
 
-from tutti._files.changes import OVER_LIMIT, Change, Changes, drop_excess
+from tutti._files.changes import Change, Changes, LimitExceeded, enforce_limits
 from tutti._project.layout import may_hold_credentials
 from tutti._values.secrets import Secrets
 from tutti._values.store import BlobStore
 from tutti.errors import ApiError
 
 _TEXT_BYTES_MAX = 16 << 20
+_TOO_LARGE = "the size exceeds the limit of the server's blob store"
 
 
 def upload(
-    changes: Changes, earlier: Changes, root: str, store: BlobStore, secrets: Secrets
+    changes: Changes,
+    earlier: Changes,
+    root: str,
+    store: BlobStore,
+    secrets: Secrets,
+    is_unneeded: Callable[[str], bool],
 ) -> dict[str, str]:
-    """Completes the changes. Returns why each lost file is lost."""
-    losses = dict.fromkeys(drop_excess(earlier, changes), OVER_LIMIT)
+    """Completes the changes. Returns why each lost file is lost.
+
+    A file over a limit fails the step, unless `is_unneeded` says that it travels another way.
+    """
+    enforce_limits(earlier, changes, is_unneeded)
+    losses: dict[str, str] = {}
     for name, change in list(changes.items()):
         if (text := name + change.target).encode(
             errors="replace"
@@ -31,7 +42,9 @@ def upload(
             )
         elif change.kind == "file":
             if isinstance(stored := _stored(name, change, root, store, secrets), str):
-                losses |= {} if change.is_log else {name: stored}
+                if stored == _TOO_LARGE and not (change.is_log or is_unneeded(name)):
+                    raise LimitExceeded([name], stored)
+                losses |= {} if change.is_log or stored == _TOO_LARGE else {name: stored}
                 stored = Change(
                     "lost",
                     replaces=change.replaces,
@@ -82,4 +95,4 @@ def _stored(
     except ApiError as error:
         if error.status != 413:
             raise
-        return "the size exceeds the limit of the server's blob store"
+        return _TOO_LARGE

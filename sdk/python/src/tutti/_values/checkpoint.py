@@ -92,7 +92,9 @@ def _read(path: str, files: BlobStore) -> Any:
         def persistent_load(self, ref: BlobRef) -> pathlib.Path:
             if ref["path"] not in copies:
                 extracted = archive.extract(ref["path"], files.new_path())
-                copies[ref["path"]] = pathlib.Path(read_path(ref | {"path": extracted}, files))
+                copies[ref["path"]] = pathlib.Path(
+                    read_path(ref | {"path": extracted}, files, is_trusted=True)
+                )
                 os.remove(extracted)
             return copies[ref["path"]]
 

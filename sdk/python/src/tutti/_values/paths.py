@@ -6,7 +6,7 @@ target.
 
 Steps can run on different nodes, so a returned `Path` is uploaded, and the reader gets a local
 copy. An archive can also be an argument of a start, so `_extract` does not trust it: nothing is
-written through a link, and no link may lead out of the directory.
+written through a link, no link may lead out of the directory, and its size is limited.
 """
 
 from __future__ import annotations
@@ -25,6 +25,10 @@ from tutti.errors import EncodingError
 
 _LINK = b"link:"
 _IN_BUNDLE = "tutti-bundle:"
+# An archive that is not trusted may unpack to this size, or to this multiple of its own.
+_UNPACKED_BYTES_MAX = 256 << 20
+_EXPANSION_MAX = 100
+_ENTRIES_MAX = 100_000
 
 
 def portable_name(path: str, bundle_digest: str) -> str | None:
@@ -66,10 +70,18 @@ def _link_target(path: str, directory: str) -> str:
     )
 
 
-def _write_archive(directory: str, destination: str, report_loss: Callable[[str], None]) -> None:
-    with zipfile.ZipFile(
-        destination, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False
-    ) as archive:
+def _expands_too_much(entries: list[zipfile.ZipInfo], archive_bytes: int) -> bool:
+    unpacked = sum(entry.file_size for entry in entries)
+    return unpacked > max(_UNPACKED_BYTES_MAX, _EXPANSION_MAX * archive_bytes)
+
+
+def _write_archive(
+    directory: str,
+    destination: str,
+    report_loss: Callable[[str], None],
+    compression: int = zipfile.ZIP_DEFLATED,
+) -> None:
+    with zipfile.ZipFile(destination, "w", compression, strict_timestamps=False) as archive:
         for parent, directories, files in os.walk(
             directory, onerror=lambda error: report_loss(f"a directory is left empty: {error}")
         ):
@@ -90,6 +102,9 @@ def _write_archive(directory: str, destination: str, report_loss: Callable[[str]
                     report_loss(
                         f"{name} in {directory} is left empty, because it is a link to a directory outside. Copy that directory"
                     )
+    # A reader that does not trust the archive would reject it.
+    if _expands_too_much(archive.filelist, os.path.getsize(destination)):
+        _write_archive(directory, destination, lambda _: None, zipfile.ZIP_STORED)
 
 
 def write_path(source: str, store: BlobStore, report_loss: Callable[[str], None]) -> BlobRef:
@@ -113,8 +128,24 @@ def _make_executable(path: str) -> None:
     os.chmod(path, mode | (mode & 0o444) >> 2)
 
 
-def _extract(archive: zipfile.ZipFile, directory: str) -> None:
+def _check_size(archive: zipfile.ZipFile) -> None:
+    """`zipfile` extracts no more than an entry declares."""
+    entries = archive.infolist()
+    if len(entries) > _ENTRIES_MAX:
+        raise EncodingError(
+            f"the directory has {len(entries):,} entries, and at most {_ENTRIES_MAX:,} are unpacked. Pass an archive as a file instead"
+        )
+    if _expands_too_much(entries, os.path.getsize(archive.filename or "")):
+        raise EncodingError(
+            f"the directory would unpack to more than {_UNPACKED_BYTES_MAX >> 20} MiB and {_EXPANSION_MAX} times its packed size. "
+            "Pass an archive as a file instead"
+        )
+
+
+def _extract(archive: zipfile.ZipFile, directory: str, is_trusted: bool = False) -> None:
     """The archive may be an argument of a start, so no entry is written through a link, and no link may lead outside."""
+    if not is_trusted:
+        _check_size(archive)
     extracted = {archive.extract(entry, directory): entry for entry in archive.infolist()}
     links = {
         path: os.fsdecode(entry.comment.removeprefix(_LINK))
@@ -142,7 +173,7 @@ def _extract(archive: zipfile.ZipFile, directory: str) -> None:
         raise EncodingError(f"the link {extracted[outside[0]].filename} leads out of its directory")
 
 
-def read_path(ref: BlobRef, store: BlobStore) -> str:
+def read_path(ref: BlobRef, store: BlobStore, is_trusted: bool = False) -> str:
     """Downloads a file or a directory to a temporary location, and returns its path."""
     name = os.path.basename(ref.get("name", "")).removeprefix("..") or "file"
     if ref.get("format") != "directory":
@@ -155,7 +186,7 @@ def read_path(ref: BlobRef, store: BlobStore) -> str:
     os.mkdir(directory)
     try:
         with zipfile.ZipFile(path) as archive:
-            _extract(archive, directory)
+            _extract(archive, directory, is_trusted)
     except (zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, ValueError, OSError) as error:
         raise EncodingError(f"cannot unpack the directory {name}: {error}") from None
     os.remove(path)
@@ -173,7 +204,7 @@ def receive_path(ref: BlobRef, store: BlobStore, is_trusted: bool) -> str:
         shared := ProjectCopy.current.shared_path(str(ref.get("origin", "")))
     ):
         return shared
-    path = copy = read_path(ref, store)
+    path = copy = read_path(ref, store, is_trusted)
     if (
         is_trusted
         and ProjectCopy.current
