@@ -77,7 +77,7 @@ std::string with_pod_secret(const std::string& manifest, const std::string& step
     files.emplace_back(boost::json::object{{"key", name.c_str()}, {"path", name.c_str()}});
   }
   // These are optional, because the Secret has them only with authentication enabled.
-  for (const auto* name : {"TUTTI_TOKEN", "TUTTI_SERVER", "TUTTI_CA_PEM"})
+  for (const auto* name : {"TUTTI_TOKEN", "TUTTI_SERVER", "TUTTI_CA_PEM", "TUTTI_TLS_SERVER_NAME"})
     append_to_member(container, "env", variable_from_secret(secret, name, true));
   if (!files.empty()) {
     append_to_member(
