@@ -31,8 +31,8 @@ std::string narrowed_text(std::string text) {
 /// Guesses whether a file that cannot be parsed is a definition: a known key is its first word or
 /// starts a line, or it has `"workflow":` anywhere.
 bool mentions_definition_key(std::string_view text) {
-  constexpr std::array keys{"tutti",      "workflow", "Workflow", "definition",
-                            "connection", "source",   "signal"};
+  constexpr std::array keys{"tutti",  "workflow", "Workflow", "definition", "connection",
+                            "source", "signal",   "sink",     "template"};
   const auto start = text.substr(std::min(text.find_first_not_of("{\" \t\r\n"), text.size()));
   return text.find("\"workflow\":") != std::string_view::npos
          || std::ranges::any_of(keys, [&](const char* key) {
