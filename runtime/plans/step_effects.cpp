@@ -174,8 +174,14 @@ private:
                       .selected = selection_forecast::yes};
   }
 
+  bool is_spared_teardown(std::size_t at) const {
+    const auto& ending = run_.state.ending;
+    return model::outlasts_stop(steps_[at]) && !(ending && ending->kind == stop_kind::kill)
+           && !(change_.stops_run && change_.kills);
+  }
+
   void plan_in_progress(std::size_t at) {
-    if (stops_all_)
+    if (stops_all_ && !is_spared_teardown(at))
       set(at, step_effect::stop, plan_reason::run_stopped, "Its run is stopped.");
     else
       set(at, step_effect::proceed, plan_reason::in_progress, "It is in progress.");
@@ -226,6 +232,11 @@ private:
     forecast.is_pending = true;
     const auto blocker = blocker_of(at);
     forecast.blocks = stops_all_ || blocker.has_value();
+    if (stops_all_ && is_spared_teardown(at)) {
+      set(at, step_effect::run, plan_reason::not_started, "A teardown also runs after a stop.");
+      planned_[at].conditional = true;
+      return unit{};
+    }
     if (stops_all_) {
       set(at, step_effect::none, plan_reason::run_stopped, "Its run is stopped before it starts.");
       return unit{};

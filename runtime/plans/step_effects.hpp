@@ -14,7 +14,7 @@ namespace tutti::engine {
 struct run_change {
   std::string step_id{}; ///< empty: no step is named
   step_effect effect = step_effect::run;
-  bool kills = false;     ///< the named step fails, so that its failure mode applies
+  bool kills = false;     ///< a named step fails by its failure mode; a run skips its teardowns
   bool stops_run = false; ///< all steps are stopped
   std::vector<step_decision> decisions{}; ///< of the restart that creates the run, by position
   /// Of a restart in an unfinished run. The steps that it resets have the verdict `run`.

@@ -55,6 +55,10 @@ bool is_teardown(const step& definition) {
   return definition.lifecycle && definition.lifecycle != step_lifecycle::setup;
 }
 
+bool outlasts_stop(const step& definition) {
+  return is_teardown(definition) && definition.type != step_type::noop;
+}
+
 std::optional<trigger_rule> rule_of(const step& definition) {
   if (!definition.trigger_rule && is_teardown(definition))
     return trigger_rule::all_done_setup_success;

@@ -10,6 +10,10 @@ namespace tutti::model {
 
 bool is_teardown(const step& definition);
 
+/// Whether the step still runs after a stop or a timeout of its run. A NoOp does not, because it
+/// only marks where the steps of a Python `finally` start.
+bool outlasts_stop(const step& definition);
+
 /// The step's own trigger rule, or the default of a teardown.
 std::optional<trigger_rule> rule_of(const step& definition);
 

@@ -323,7 +323,7 @@ TEST_CASE("a driver that is stopped or killed names the cleanups that it has las
   }
 }
 
-TEST_CASE("a stopped run names a teardown only if its setup has succeeded") {
+TEST_CASE("a killed run names a teardown only if its setup has succeeded") {
   for (const auto is_set_up : {false, true}) {
     world w;
     w.push("jobs: [job: {id: up, type: shell, command: x, lifecycle: setup, transition: [a, down]},"
@@ -332,7 +332,7 @@ TEST_CASE("a stopped run names a teardown only if its setup has succeeded") {
     w.start();
     if (is_set_up)
       w.done("up");
-    w.stop();
+    w.kill();
     const auto progress = model::to_text(views::progress(w.reader(), {"wf", 1, 1}, w.now).value());
     CHECK((progress.find("without its cleanup down") != std::string::npos) == is_set_up);
   }

@@ -113,8 +113,8 @@ warning_counts skipped_cleanups(const instance_memory& mem) {
                       .reason = std::string{warning_reason::cleanup_skipped},
                       .message = reported_line(
                         "the run ended without its cleanup " + steps[at].id
-                          + ", because `finally` and teardowns do not run after a stop, a kill or "
-                            "a timeout. Use on_exit for a cleanup that must always run",
+                          + ", because no teardown runs after a kill, and no `finally` after a "
+                            "stop or a timeout. Use on_exit for a cleanup that must always run",
                         warning_message_bytes_max)});
     }
   }

@@ -2,6 +2,7 @@
 #include "runtime/engine/entities/run/progress.hpp"
 #include "runtime/engine/rules/graph/evaluation.hpp"
 #include "runtime/engine/state/resets.hpp"
+#include "runtime/model/rules/settings.hpp"
 #include "runtime/model/wording/plain_messages.hpp"
 
 // Decides which steps of a run start, at its launch and whenever a step finishes. There are two
@@ -46,7 +47,9 @@ void run_processor::start_by_rules() {
       continue;
     }
     start_step request;
-    request.ending = mem_.state.ending;
+    if (const auto& ending = mem_.state.ending;
+        ending && (ending->kind == stop_kind::kill || !model::outlasts_stop(definition_at(at))))
+      request.ending = ending;
     request.satisfied = verdict.decision == rule_decision::run;
     if (!request.satisfied)
       request.skip = step_skip{.self = true,

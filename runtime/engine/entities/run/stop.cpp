@@ -1,6 +1,7 @@
 #include "runtime/base/not_found.hpp"
 #include "runtime/engine/entities/run/processor.hpp"
 #include "runtime/engine/state/downtime.hpp"
+#include "runtime/model/rules/settings.hpp"
 
 #include <algorithm>
 
@@ -9,6 +10,14 @@ namespace tutti::engine {
 using model::run_status;
 
 namespace {
+
+/// How long a run that is being stopped waits for its teardowns.
+constexpr std::int64_t teardown_timeout_ms = 3'600'000;
+
+bool awaits_teardowns(const instance_memory& mem, const terminate_run& how) {
+  return how.kind != stop_kind::kill && !mem.state.verdict
+         && std::ranges::any_of(mem.run->workflow->workflow.steps, model::outlasts_stop);
+}
 
 /// A user's action on this very run: not that of a run strategy, an ancestor or the whole workflow.
 bool is_direct_action(const terminate_run& x) {
@@ -90,6 +99,11 @@ status run_processor::on(const timer_fired& x) {
                 .reason = "The workflow instance run reached its timeout."});
     if (!mem_.state.verdict)
       mem_.state.ended_by = mem_.state.ending->reason;
+  } else if (awaits_teardowns(mem_, *mem_.state.ending)) {
+    stop_steps({.kind = stop_kind::kill,
+                .caller = "maestro",
+                .from_ancestor = true,
+                .reason = "The teardowns have not finished in time."});
   }
   changed_ = true;
   return unit{};
@@ -126,11 +140,20 @@ void run_processor::limit_leaves() {
 }
 
 void run_processor::stop_steps(terminate_run how) {
+  const auto keeps_teardowns = awaits_teardowns(mem_, how);
   // Until the result is fixed, a running hook reports on a step, and must be able to finish.
   for (std::size_t i = 0; i < mem_.steps.size(); ++i)
     if (mem_.steps[i].started && !mem_.steps[i].ended
-        && (mem_.state.verdict || !definition_at(i).runs_on))
+        && (mem_.state.verdict || !definition_at(i).runs_on)
+        && !(keeps_teardowns && model::outlasts_stop(definition_at(i))))
       send(step_at(i), terminate_step{how});
+  if (keeps_teardowns) {
+    note(model::log_level::info, "The teardowns still run, unless the run is killed");
+    if (mem_.state.timeout_due != 0)
+      disarm(timer_kind::run_timeout, mem_.state.timeout_due);
+    mem_.state.timeout_due = ctx_.now + teardown_timeout_ms;
+    arm(timer_kind::run_timeout, mem_.state.timeout_due);
+  }
   mem_.state.ending = std::move(how);
   changed_ = true;
 }
