@@ -264,7 +264,7 @@ TEST_CASE("a notebook step runs papermill in a container where there is Kubernet
   w.push(one_notebook("kubernetes: {image: python}"));
   w.start();
   std::string script{manifest(w).at("spec").at("containers").at(0).at("command").at(2).as_string()};
-  CHECK(script.starts_with(R"(papermill 'it'\''s.ipynb' '/tmp/out.ipynb' -y '{)"));
+  CHECK(has(script, R"( && papermill 'it'\''s.ipynb' '/tmp/out.ipynb' -y '{)"));
   CHECK(script.ends_with("}' --log-output --start_timeout 600"));
   CHECK(has(script, R"("day":"monday")"));
   CHECK(has(script, R"("n":3)"));
@@ -314,9 +314,11 @@ TEST_CASE("a notebook may lie in a repository, and a command may come before it"
   CHECK(has(w.jobs.at("[wf][1][1][a]").script,
             "pip install papermill && git clone -b 'b' 'https://h/r.git' "
             "maestro_notebook_git_repo && cd \"maestro_notebook_git_repo/$(dirname "
-            "'sub/x.ipynb')\" && git checkout 'c1' && 'papermill' \"$(basename 'sub/x.ipynb')\" "
+            "'sub/x.ipynb')\" && git checkout 'c1' && { python3 "));
+  CHECK(has(w.jobs.at("[wf][1][1][a]").script,
+            " && 'papermill' \"$(basename 'sub/x.ipynb')\" "
             "'o' -f \"$TUTTI_PARAMS\" --no-progress-bar --stdout-file - --log-output "
-            "'--start-timeout' '5' && "));
+            "'--start-timeout' '5'"));
   w.done("a");
 }
 

@@ -2,8 +2,8 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/engine/rules/job/file_params.hpp"
+#include "runtime/engine/rules/job/notebook_check.hpp"
 #include "runtime/engine/rules/job/notebook_connection.hpp"
-#include "runtime/engine/rules/job/notebook_warnings.hpp"
 #include "runtime/engine/rules/job/papermill_json.hpp"
 #include "runtime/engine/rules/params/param_rules.hpp"
 #include "runtime/model/blob.hpp"
@@ -106,16 +106,22 @@ std::string checkout(const model::notebook_command& x) {
   return out;
 }
 
-/// `params` is the option that hands the params over.
+/// `params` is the option that hands the params over. With `checked_names`, the notebook must not
+/// overwrite those params. That check passes if the notebook is remote, or `python3` is missing.
 std::string papermill_line(const model::notebook_command& x, const std::string& program,
-                           const std::string& params) {
+                           const std::string& params,
+                           const std::optional<std::string>& checked_names) {
   auto has_repository = x.git_repo && !x.git_repo->empty();
   auto input = sh_word(*x.input_path);
   auto out = beginning(x.init_command);
   if (has_repository)
     out += checkout(x);
-  out += program + " " + (has_repository ? "\"$(basename " + input + ")\"" : input) + " "
-         + sh_word(*x.output_path) + " " + params + " --log-output";
+  if (has_repository)
+    input = "\"$(basename " + input + ")\"";
+  if (checked_names)
+    out += "{ " + std::string{notebook_check_command} + " " + input + *checked_names
+           + " 2>/dev/null || [ $? != 3 ]; } && ";
+  out += program + " " + input + " " + sh_word(*x.output_path) + " " + params + " --log-output";
   auto has_timeout = false;
   if (x.papermill_arguments)
     for (auto& argument : *x.papermill_arguments) {
@@ -207,21 +213,22 @@ void add_alerting(json::object& out, const model::alerting& x) {
     out["tct"] = model::to_json(*x.tct);
 }
 
-/// To follow papermill. The check cannot fail the step, and needs a local notebook and `python3`.
-std::string warn_about_replaced_params(const step_memory& mem) {
-  const auto is_strict = model::step_types::find_strict_code(mem.definition()) != nullptr;
+/// The params that users set, each after a space. Nothing in Maestro's format, whose notebooks run
+/// as papermill runs them.
+std::optional<std::string> checked_param_names(const step_memory& mem) {
+  if (model::step_types::find_strict_code(mem.definition()) == nullptr)
+    return std::nullopt;
   std::string names;
   const auto add_names = [&](const model::param_map& params) {
     for (const auto& [name, x] : params)
-      if (is_python_name(name) && (is_strict || name != "owner") && name != model::bundle_param
+      if (is_python_name(name) && name != model::bundle_param
           && !(x.source && params::is_system(*x.source))
           && !model::step_types::is_hiding_setting(mem.definition().type, name))
         names += " " + name;
   };
   add_names(mem.run->params());
   add_names(*mem.params);
-  return " && { " + std::string{notebook_warnings_command} + R"( "$tutti_notebook" "$TUTTI_OUTPUT")"
-         + names + " 2>/dev/null || :; }";
+  return names;
 }
 
 /// Empty if the step names none.
@@ -288,7 +295,8 @@ result<std::string> notebook_script(const step_memory& mem) {
   if (!command)
     return command.error();
   auto out = connection_script(mem)
-             + papermill_line(*command, "papermill", "-y " + sh_word(notebook_params(mem)));
+             + papermill_line(*command, "papermill", "-y " + sh_word(notebook_params(mem)),
+ checked_param_names(mem));
   if (out.size() > argument_bytes_max)
     return error{ec::bad_request, "step " + to_string(mem.id) + ": the command line with the "
                                     + "params of the notebook has " + std::to_string(out.size())
@@ -316,8 +324,9 @@ result<std::string> local_notebook_script(const step_memory& mem, const std::str
               "ipykernel) and set the tuttid option papermill' >&2; exit 127; }\n";
   return check + connection_script(mem) + attach_on_exit(*command->output_path)
          + papermill_line(*command, program,
-                          "-f \"$TUTTI_PARAMS\" --no-progress-bar --stdout-file -")
-         + warn_about_replaced_params(mem) + "\n";
+                          "-f \"$TUTTI_PARAMS\" --no-progress-bar --stdout-file -",
+                          checked_param_names(mem))
+         + "\n";
 }
 
 } // namespace tutti::engine
