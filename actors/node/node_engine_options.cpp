@@ -1,4 +1,5 @@
 #include "actors/executors/process/isolation/node_isolation.hpp"
+#include "actors/executors/process/isolation/system_users.hpp"
 #include "actors/node/hooks/mail_setup.hpp"
 #include "actors/node/kubernetes_place.hpp"
 #include "actors/node/node.hpp"
@@ -82,6 +83,9 @@ std::shared_ptr<const engine::engine_options> node::make_engine_options() const 
   limits->retention_delay_ms = std::bind_front(&settings_part::retention_delay_ms, settings_);
   limits->retention_grace_ms = options.retention_grace_ms;
   limits->run_as = isolation_->policy();
+  limits->server_account = own_account_names();
+  limits->may_switch_users = can_switch_users() || !options.executor_listen.empty();
+  limits->local_server = options.local_server;
   limits->environment = options.environment;
   limits->runs_steps = options.process_slots > 0;
   limits->job_lease_ms = options.executor_lease_ms;

@@ -115,8 +115,9 @@ private:
     const auto* timeout = item_.value.find("timeout");
     if (timeout && x_.step.type == step_type::noop && waits_before_start(item_.value)
         && !item_.value.find("wait_timeout") && !in_.exact)
-      in_.out.hint(timeout->key.at, path{where_, "timeout"},
-                   "the timeout starts after the wait; to limit the wait, write wait_timeout");
+      report_ignored(*timeout, where_,
+                     "the timeout starts after the wait; to limit the wait, write wait_timeout",
+                     in_);
   }
 
   void check_interpreter() const {
@@ -576,7 +577,7 @@ job read_job(model::step_kind kind, const entry& item, const path& where, readin
                           ? gather_secrets(item, type_of_job(item.value, in), where, in.out)
                           : std::nullopt;
   if (const auto* tags = item.value.find("tags"))
-    warn_about_tag_references(tags->value, path{where, "tags"}, in.out);
+    report_tag_references(tags->value, path{where, "tags"}, in.strict, in.out);
   ++in.job_depth;
   auto made = job_reader{kind, gathered ? *gathered : item, where, in}.read();
   --in.job_depth;

@@ -15,6 +15,7 @@
 #include "actors/api/sources/routes.hpp"
 #include "actors/api/workflows/approver_warnings.hpp"
 #include "actors/api/workflows/date_hints.hpp"
+#include "actors/api/workflows/ineffective_settings.hpp"
 #include "actors/api/workflows/risky_settings.hpp"
 #include "actors/security/connections/connection_store.hpp"
 #include "runtime/dsl/changes.hpp"
@@ -90,6 +91,8 @@ public:
       if (push && (object.is_written() || (object.action == unchanged && changes_templates)))
         judge_deployed_workflow(draft_, index, *deps_.language, deps_.now(),
                                 deps_.default_params.get());
+      if (const auto ok = check_deployed_settings(object); !ok)
+        draft_.reject(index, ok.error());
       document.action = object.action;
       if (const auto ok = report_unusable_credentials(index); !ok)
         draft_.reject(index, ok.error());
@@ -121,6 +124,14 @@ private:
       if (std::ranges::binary_search(ignored, path.substr(0, end + 1)))
         return true;
     return std::ranges::binary_search(ignored, path);
+  }
+
+  /// A rollback restores versions that were accepted, and must not fail on a newer check.
+  status check_deployed_settings(const engine::project_object& object) const {
+    if (object.kind != engine::object_kind::workflow || !object.is_written() || draft_.is_rollback)
+      return unit{};
+    const auto definition = TUTTI_TRY(deployed_definition(object));
+    return check_settings_apply(deps_, definition);
   }
 
   /// Also checks an unchanged workflow, because its grant may still be missing, or was revoked.

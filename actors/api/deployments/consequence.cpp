@@ -6,10 +6,9 @@ namespace tutti::http {
 
 namespace {
 
-constexpr std::array<std::string_view, 10> consequence_names{
-  "BROKEN_DEPENDENT",  "AFFECTED_DEPENDENT", "DANGLING_NAME",  "UNFINISHED_RUNS",
-  "OLDER_COMMIT",      "OTHER_ORIGIN",       "UNDONE_CHANGES", "UNUSABLE_CREDENTIAL",
-  "CHANGED_DEPENDENT", "UNPASSED_PARAM"};
+constexpr std::array<std::string_view, 8> consequence_names{
+  "BROKEN_DEPENDENT", "DANGLING_NAME",  "UNFINISHED_RUNS",     "OLDER_COMMIT",
+  "OTHER_ORIGIN",     "UNDONE_CHANGES", "UNUSABLE_CREDENTIAL", "CHANGED_DEPENDENT"};
 
 } // namespace
 

@@ -10,7 +10,6 @@ namespace tutti::http {
 
 enum class consequence_kind : std::uint8_t {
   broken_dependent,
-  affected_dependent,
   dangling_name,
   unfinished_runs,
   older_commit,
@@ -18,7 +17,6 @@ enum class consequence_kind : std::uint8_t {
   undone_changes,
   unusable_credential,
   changed_dependent,
-  unpassed_param,
 };
 
 std::string_view to_string(consequence_kind kind);

@@ -64,10 +64,6 @@ public:
     for (auto& name : dangling)
       draft_.report(index,
                     {.kind = consequence_kind::dangling_name, .message = std::move(name.message)});
-    const auto running = TUTTI_TRY(with_planned_templates(definition));
-    for (auto& message : engine::unpassed_param_warnings(running))
-      draft_.report(index,
-                    {.kind = consequence_kind::unpassed_param, .message = std::move(message)});
     for (const auto& used :
          object.is_written() ? engine::uses_of(definition) : std::vector<engine::use>{})
       if (used.kind == engine::use_kind::signal || is_in_project(used))
@@ -267,7 +263,7 @@ private:
     const auto users
       = TUTTI_TRY(users_of(index, {.kind = engine::use_kind::signal, .name = signal}));
     for (const auto& user : users)
-      report(index, consequence_kind::affected_dependent, user,
+      report(index, consequence_kind::broken_dependent, user,
              fmt::format("waits for the signal [{}], which loses its last producer",
                          model::plain_name(signal)));
     return unit{};
@@ -309,7 +305,7 @@ private:
       report(index, consequence_kind::changed_dependent, user,
              "changes with its next run" + (is_visible(user) ? ": " + change : std::string{}));
     if (const auto unpassed = engine::newly_unpassed_param(before, after))
-      report(index, consequence_kind::unpassed_param, user,
+      report(index, consequence_kind::broken_dependent, user,
              "does not pass a new param"
                + (is_visible(user) ? ": " + *unpassed : ", although it has one of that name"));
     return report_consumers(index, engine::views::affected_consumers(before, after,
@@ -332,14 +328,13 @@ private:
             }};
   }
 
-  /// Clients can send a signal too, so its consumers count as affected, and not as broken.
   status report_consumers(std::size_t index,
                           const result<std::vector<engine::views::affected_consumer>>& consumers) {
     if (!consumers)
       return consumers.error();
     for (const auto& consumer : *consumers)
       if (reported_consumers_.emplace(consumer.user.workflow_id, consumer.signal).second)
-        report(index, consequence_kind::affected_dependent, consumer.user,
+        report(index, consequence_kind::broken_dependent, consumer.user,
                consumer.text(is_visible(consumer.user)));
     return unit{};
   }

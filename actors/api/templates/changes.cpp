@@ -17,6 +17,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <set>
 
 // This directory checks and stores job templates, which many workflows share.
@@ -32,8 +33,7 @@ namespace tutti::http {
 namespace {
 
 /// One line for each active workflow that works with the stored template, but not with `next`.
-/// `warnings` gets those that break nothing: about users that do not pass a new param, and about
-/// the workflows that need the signal events of the template's users.
+/// That includes the workflows that need the signal events of the template's users.
 result<std::vector<std::string>> users_broken_by(const api_deps& deps, const request& incoming,
                                                  const model::job_template& next,
                                                  std::set<std::string>& warnings) {
@@ -59,7 +59,7 @@ result<std::vector<std::string>> users_broken_by(const api_deps& deps, const req
       if (!problems.empty())
         lines.push_back(fmt::format("this breaks the workflow [{}] of [{}]: {}", user.workflow_id,
                                     user.owner, problems.front()));
-      if (warnings.size() >= lines_max)
+      if (lines.size() >= lines_max)
         continue;
       const auto with_templates = [&](const engine::template_reader& find) {
         return engine::with_current_templates(stored->workflow,
@@ -68,10 +68,13 @@ result<std::vector<std::string>> users_broken_by(const api_deps& deps, const req
       const auto present = TUTTI_TRY(with_templates(before));
       const auto planned = TUTTI_TRY(with_templates(after));
       if (const auto unpassed = engine::newly_unpassed_param(present, planned))
-        warnings.insert(fmt::format("the workflow [{}] of [{}] does not pass a new param: {}",
+        lines.push_back(fmt::format("the workflow [{}] of [{}] does not pass a new param: {}",
                                     user.workflow_id, user.owner, *unpassed));
-      const auto affected = TUTTI_TRY(consumer_warnings(deps, incoming, planned, after));
-      warnings.insert(affected.begin(), affected.end());
+      const auto affected = TUTTI_TRY(find_affected_consumers(deps, incoming, planned, after));
+      for (const auto& line : affected.broken)
+        if (std::ranges::count(lines, line) == 0)
+          lines.push_back(line);
+      warnings.insert(affected.warnings.begin(), affected.warnings.end());
     }
     if (!page.more)
       return lines;

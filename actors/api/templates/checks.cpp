@@ -161,9 +161,11 @@ result<std::vector<std::string>> check_template(const model::job_template_defini
   auto ok = check_template_jobs(definition, sample, limits, language);
   for (const auto* step : access::all_steps(*definition.steps))
     ok = ok ? check_template_job(*step, language, find) : ok;
+  if (ok)
+    ok = first_of_template_problems(engine::unpassed_param_errors(sample.workflow, find));
   if (!ok)
     return located_template_error(ok.error(), yaml);
-  auto warnings = engine::unpassed_param_warnings(sample.workflow, find);
+  std::vector<std::string> warnings;
   for (auto& hint : located_hints(&sample, {}, yaml, language))
     warnings.push_back(std::move(hint.message));
   return warnings;
@@ -178,10 +180,13 @@ result<std::vector<std::string>> link_pushed(model::workflow& definition, std::s
   if (context.allows_missing)
     return warnings;
   std::vector<std::string> errors;
-  for (const auto* step : access::all_steps(definition.steps))
+  for (const auto* step : access::all_steps(definition.steps)) {
+    // Maestro lets a step of its own types have any params, and a `sub_type` without a template.
+    const auto is_error = step->strict_template.value_or(false)
+                          || step->type >= model::step_type::shell;
     std::ranges::move(engine::ignored_template_settings(definition, *step, nullptr, context.find),
-                      std::back_inserter(step->strict_template.value_or(false) ? errors
-                                                                               : warnings));
+                      std::back_inserter(is_error ? errors : warnings));
+  }
   if (const auto ok = first_of_template_problems(errors); !ok)
     return located_template_error(ok.error(), yaml);
   return warnings;

@@ -1,5 +1,6 @@
 #include "actors/api/uses/consumer_warnings.hpp"
 
+#include "actors/api/security/permissions.hpp"
 #include "actors/api/uses/disclosure.hpp"
 #include "actors/security/authorization/checks.hpp"
 #include "runtime/engine/entities/signal/source/state.hpp"
@@ -54,15 +55,15 @@ result<bool> has_stored_source(const api_deps& deps, const std::string& signal) 
   return source.has_value();
 }
 
-result<std::vector<std::string>> consumer_warnings(const api_deps& deps, const request& req,
-                                                   const model::workflow& producer,
-                                                   const engine::template_reader& templates) {
+result<consumer_findings> find_affected_consumers(const api_deps& deps, const request& req,
+                                                  const model::workflow& producer,
+                                                  const engine::template_reader& templates) {
   using engine::views::survey::disclosure;
-  std::vector<std::string> warnings;
+  consumer_findings found;
   const std::string id = producer.id;
   const engine::views::planned_signals planned{
     .users_of
-    = [&](const std::string& signal) { return first_signal_users(deps, signal, warnings); },
+    = [&](const std::string& signal) { return first_signal_users(deps, signal, found.warnings); },
     .definition_of = [&](const std::string& other) -> result<model::workflow> {
       return other == id ? producer : running_definition(deps, other, templates);
     },
@@ -70,18 +71,20 @@ result<std::vector<std::string>> consumer_warnings(const api_deps& deps, const r
   const auto before
     = TUTTI_TRY(running_definition(deps, id, engine::views::templates_of(deps.rows)));
   const auto affected = TUTTI_TRY(engine::views::affected_consumers(before, producer, planned));
+  const auto facts = TUTTI_TRY(read_access_facts(deps, id));
   for (const auto& consumer : affected) {
     const auto& user = consumer.user;
+    auto& lines = user.owner == facts.owner ? found.warnings : found.broken;
     const auto is_visible = may(req,
                                 {access::role::view, access::resource::workflow, user.workflow_id});
     const auto level = disclosure_of(deps, req, engine::use_kind::signal, consumer.signal);
     if (is_visible || level == disclosure::names)
-      warnings.push_back(fmt::format("workflow [{}] of [{}] {}", user.workflow_id, user.owner,
-                                     consumer.text(is_visible)));
+      lines.push_back(fmt::format("workflow [{}] of [{}] {}", user.workflow_id, user.owner,
+                                  consumer.text(is_visible)));
     else if (level == disclosure::count)
-      warnings.push_back("a workflow that you cannot view " + consumer.problem);
+      lines.push_back("a workflow that you cannot view " + consumer.problem);
   }
-  return warnings;
+  return found;
 }
 
 } // namespace tutti::http

@@ -20,20 +20,22 @@
 #include "actors/api/workflows/date_hints.hpp"
 #include "actors/api/workflows/definition_advice.hpp"
 #include "actors/api/workflows/editor.hpp"
+#include "actors/api/workflows/ineffective_settings.hpp"
 #include "actors/api/workflows/planned_push.hpp"
 #include "actors/api/workflows/risky_settings.hpp"
 #include "actors/api/workflows/yaml_definition.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/md5.hpp"
+#include "runtime/base/reason.hpp"
 #include "runtime/dsl/changes.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/dsl/json_forms/expansion.hpp"
 #include "runtime/dsl/locations.hpp"
 #include "runtime/dsl/places.hpp"
 #include "runtime/engine/definition/trial.hpp"
+#include "runtime/engine/messages/deployment_reasons.hpp"
 #include "runtime/engine/rules/params/param_schema.hpp"
-#include "runtime/engine/rules/params/unpassed_params.hpp"
 #include "runtime/params/timed_evaluator.hpp"
 #include "runtime/views/catalog/run_end_signals.hpp"
 #include "runtime/views/catalog/unwritten_tables.hpp"
@@ -114,6 +116,7 @@ struct submission {
   bool yaml = false;
   bool details = false;    ///< a validation is to answer with all that an editor shows
   bool if_changed = false; ///< a push is to make no version that repeats the active one
+  bool allows_breaking = false;
   bool readable = false;
   workflow_create_request body{};
   std::vector<dsl::mistake> hints{};
@@ -135,6 +138,9 @@ push_verdict judge(const submission& x, const params::expression_evaluator& lang
   auto verdict = judge_push(x.body, x.deps->limits(), language, x.deps->now(),
                             engine::views::templates_of(x.deps->rows), x.asked.user,
                             x.deps->default_params.get());
+  if (!verdict.invalid && !verdict.unfit)
+    if (auto ok = check_settings_apply(*x.deps, x.body.workflow); !ok)
+      verdict.unfit = ok.error();
   // Maestro's response to a JSON body has no details.
   if ((x.yaml || asks_for_problems(x.asked.accept)) && verdict.invalid
       && verdict.invalid->details.empty())
@@ -208,6 +214,7 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
   param_reader read{x->asked};
   x->details = read.flag("details", false);
   x->if_changed = read.flag("if_changed", false);
+  x->allows_breaking = read.flag("allow_breaking", false);
   const auto may_activate = read.flag("activate", true);
   if (read.refusal())
     return x->to(*read.refusal());
@@ -284,6 +291,29 @@ std::vector<std::string> warnings_of_steps(const submission& x) {
   return out;
 }
 
+result<consumer_findings> consumers_of_push(const submission& sent) {
+  if (sent.trial || !sent.body.is_active)
+    return consumer_findings{};
+  return find_affected_consumers(*sent.deps, sent.asked, sent.body.workflow,
+                                 engine::views::templates_of(sent.deps->rows));
+}
+
+/// Rejects a push that breaks the trigger of another owner. For Maestro's clients and formats, the
+/// response only warns.
+status check_consumers(const submission& sent) {
+  if (sent.allows_breaking
+      || !(asks_for_problems(sent.asked.accept) || (sent.yaml && is_strict_yaml(sent.asked.body))))
+    return unit{};
+  auto found = TUTTI_TRY(consumers_of_push(sent));
+  if (found.broken.empty())
+    return unit{};
+  return with_reason({ec::bad_request,
+                      "the push would break workflows of other owners, so nothing was changed; "
+                      "update them first, or push with --allow-breaking (allow_breaking=true)",
+                      std::move(found.broken)},
+                     error_reason::breaking_deployment);
+}
+
 /// Warnings that fail no strict validation, because a grant or another push may still follow.
 std::vector<std::string> notes_of_push(const submission& x) {
   if (!x.readable)
@@ -291,14 +321,13 @@ std::vector<std::string> notes_of_push(const submission& x) {
   auto rows = x.deps->rows;
   rows.visible = visibility_in(x.asked.environment, x.asked.rights);
   auto notes = engine::views::run_end_signal_warnings(rows, x.body.workflow);
-  std::ranges::move(engine::unpassed_param_warnings(x.body.workflow), std::back_inserter(notes));
   if (!x.trial)
     std::ranges::move(engine::views::past_start_notes(rows, x.body.workflow, x.deps->now()),
                       std::back_inserter(notes));
-  if (!x.trial && x.body.is_active)
-    if (auto affected = consumer_warnings(*x.deps, x.asked, x.body.workflow,
-                                          engine::views::templates_of(x.deps->rows)))
-      std::ranges::move(*affected, std::back_inserter(notes));
+  if (auto affected = consumers_of_push(x)) {
+    std::ranges::move(affected->broken, std::back_inserter(notes));
+    std::ranges::move(affected->warnings, std::back_inserter(notes));
+  }
   // `assign_project_owner` has set the owner of a project's workflow.
   if (const auto& properties = x.body.properties; properties && properties->owner)
     std::ranges::move(credential_warnings(x.asked, x.body.workflow, properties->owner->name),
@@ -439,6 +468,8 @@ void push(submission& sent, push_verdict verdict) {
     return to(definition_error(sent, *verdict.unfit));
   if (auto why = not_for_push(sent.body))
     return to(to_response(*why));
+  if (auto ok = check_consumers(sent); !ok)
+    return to(to_response(ok.error()));
   if (sent.trial)
     engine::isolate_trial(sent.body);
   if (auto ok = check_retention_rights(deps, sent.asked, sent.body.workflow.id,

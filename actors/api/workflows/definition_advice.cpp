@@ -65,11 +65,7 @@ void hint_at_steps(const std::vector<model::step>& steps, sentences& out) {
         if constexpr (!std::is_enum_v<std::remove_cvref_t<decltype(value)>>)
           hint_at_time(owner + std::string{field.name} + "]:", value, out);
       });
-    if (x.kind == model::step_kind::foreach && x.failure_mode == model::failure_mode::ignore_failure
-        && !x.max_failures)
-      out.push_back(owner
-                    + "failure_mode]: no iteration starts after the first failure, but the run "
-                      "still succeeds; to run the remaining iterations, set max_failures: all");
+    add_abandoned_iterations_hint(x, out);
     if (x.type != model::step_type::shell)
       warn_about_pod_entries(x, out);
     if (const auto hint = model::step_types::worker_type_hint(x); !hint.empty())

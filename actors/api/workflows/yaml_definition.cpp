@@ -1,5 +1,6 @@
 #include "actors/api/workflows/yaml_definition.hpp"
 
+#include "actors/api/workflows/ineffective_settings.hpp"
 #include "runtime/dsl/json_forms/expansion.hpp"
 #include "runtime/dsl/places.hpp"
 #include "runtime/dsl/strict/lowering.hpp"
@@ -8,6 +9,8 @@
 
 #include <boost/json/value.hpp>
 
+#include <algorithm>
+#include <iterator>
 #include <set>
 #include <utility>
 
@@ -57,6 +60,7 @@ result<model::workflow_create_request> read_yaml_definition(std::string_view yam
   auto request = dsl::read_workflow(yaml, templates, hints);
   TUTTI_TRY(request);
   auto errors = engine::check_file_params(request->workflow).strict_errors;
+  std::ranges::move(strict_setting_errors(*request), std::back_inserter(errors));
   if (errors.empty() || !is_strict_yaml(yaml))
     return request;
   dsl::report found;

@@ -66,15 +66,20 @@ boost::json::value read_quiet_period(const node& value, const path& where,
   return boost::json::object{{"duration", std::move(setting)}};
 }
 
-void warn_about_tag_references(const node& tags, const path& where, report& out) {
+void report_tag_references(const node& tags, const path& where, bool is_strict, report& out) {
   for (const auto& tag : tags.items) {
     const auto* name = tag.find("name");
     const auto& text = name != nullptr ? name->value.text : tag.text;
-    if (const auto references = params::references_in(text); !references.empty())
-      out.hint(tag.at, where,
-               "a tag is not evaluated, so all runs share the tag " + quoted(text)
-                 + "; for one limit per value, write limits: {name: NAME, key: "
-                 + shortened(references.front()) + ", concurrency: 1} in the strict format");
+    const auto references = params::references_in(text);
+    if (references.empty())
+      continue;
+    const auto message = "a tag is not evaluated, so all runs share the tag " + quoted(text)
+                         + "; for one limit per value, write limits: {name: NAME, key: "
+                         + shortened(references.front()) + ", concurrency: 1}";
+    if (is_strict)
+      out.add(tag.at, where, message);
+    else
+      out.hint(tag.at, where, message + " in the strict format");
   }
 }
 

@@ -18,7 +18,7 @@ std::string limit_key_param(const std::string& key);
 bool is_quiet_period(const node& value);
 boost::json::value read_quiet_period(const node& value, const path& where, const form_context& ctx);
 
-/// Warns about each of the tags of a job that has a reference.
-void warn_about_tag_references(const node& tags, const path& where, report& out);
+/// A tag with a reference is an error in the strict format, and otherwise gets a hint.
+void report_tag_references(const node& tags, const path& where, bool is_strict, report& out);
 
 } // namespace tutti::dsl

@@ -3,6 +3,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/dsl/inference/util_calls.hpp"
 #include "runtime/model/durations.hpp"
+#include "runtime/params/interpolate.hpp"
 
 #include <boost/json/value.hpp>
 
@@ -59,10 +60,15 @@ boost::json::value read_condition(const node& value, const path& where, const fo
                       .value_or(token);
     else
       expression += token;
-    if ((token.starts_with("'$") || token.starts_with("\"$")) && token.size() > 3)
-      ctx.in.out.hint(value.at, where,
-                      "a reference between quotes is not replaced in an expression; write it "
-                      "without the quotes");
+    const auto is_quoted = token.size() > 3 && (token[0] == '\'' || token[0] == '"');
+    if (!is_quoted || token[1] != '$' || params::references_in(token).empty())
+      continue;
+    const std::string message = "a reference between quotes is not replaced in an expression; "
+                                "write it without the quotes";
+    if (ctx.in.strict)
+      ctx.in.out.add(value.at, where, message);
+    else
+      ctx.in.out.hint(value.at, where, message);
   }
   return boost::json::value(qualify_util_calls(expression));
 }

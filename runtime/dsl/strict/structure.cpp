@@ -194,9 +194,14 @@ private:
   /// `time` (a bare number is seconds), `age` (of retained runs) or `catchup`. The last two need a
   /// unit.
   void check_duration(node& value, std::string_view name, const path& where) {
-    // `6M` may mean months, and as an age so may `6m`. Their readers say so.
-    if (value.text.ends_with('M') || (name == "age" && value.text.ends_with('m')))
+    // As an age, `6m` may mean months too. Its reader says so.
+    if (name == "age" && (value.text.ends_with('M') || value.text.ends_with('m')))
       return;
+    if (const auto count = value.text.substr(0, value.text.find_first_not_of("0123456789. "));
+        !count.empty() && value.text == count + "M")
+      return out_.add(value.at, where,
+                      quoted(value.text) + " could be minutes or months; write " + count
+                        + "min, a number of days such as 30d, or a cron schedule");
     const auto ms = model::whole_duration_ms(value.text);
     const auto is_bare_number = value.text.find_first_not_of("0123456789. ") == std::string::npos
                                 || resolve(value).kind == scalar_kind::integer;

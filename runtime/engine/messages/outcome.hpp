@@ -498,6 +498,11 @@ struct engine_options : workflow_limits {
   std::shared_ptr<const params::operator_defaults> default_params{};
   /// Null unless this node isolates all steps, or has rules for their users.
   std::shared_ptr<const run_as_policy> run_as{};
+  std::vector<std::string> server_account{}; ///< its name and its UID
+  /// The node is root, or may have executors that are.
+  bool may_switch_users = false;
+  /// The server is that of `tutti dev` or `tutti run FILE`, which runs everything as its one user.
+  bool local_server = false;
   /// Worker types whose use requires `view` on the type. A name may end in `*`.
   std::vector<std::string> restricted_step_types{};
   /// All three are null, or none is. The last two fail while the grants cannot be read.

@@ -128,10 +128,13 @@ result<json_value> push_definition(const invocation& call, const server_link& li
     return *file.incomplete;
   if (earlier.empty())
     TUTTI_TRY(check_undecided_files(link, all.files));
+  auto query = options;
+  if (call.given.has("allow-breaking"))
+    query.emplace_back("allow_breaking", "true");
   const auto target = with_plan_options(std::string{"/api/v3/workflows"}
                                           + (file.json ? "" : "/yaml")
                                           + (if_changed ? "?if_changed=true" : ""),
-                                        options);
+                                        query);
   const auto is_dry_run = std::ranges::count(options, "dry_run", &plan_options::value_type::first)
                           > 0;
   const auto workflow_id = file.bundles.empty() || is_dry_run ? ""

@@ -129,8 +129,7 @@ exit_code handle_push(const invocation& call) {
     return push_project(call, call.given.words.front());
   if (const auto ok = check_part_of_project(call, call.given.words.front()); !ok)
     return report_usage(call, ok.error().message);
-  for (const std::string name :
-       {"prune", "ttl", "triggers", "expected-deployment", "queued", "allow-breaking"})
+  for (const std::string name : {"prune", "ttl", "triggers", "expected-deployment", "queued"})
     if (call.given.has(name))
       return report_usage(call,
                           "--" + name + " requires a directory with the project file tutti.yaml");
@@ -184,7 +183,7 @@ command push_command() {
               {"ttl", 0, "DURATION", "project: delete the environment after this time, or none"},
               {"triggers", 0, "", "project: turn on the triggers of the environment"},
               {"queued", 0, "ACTION", "project: keep (default), move or stop outdated queued runs"},
-              {"allow-breaking", 0, "", "project: deploy although a dependent breaks"},
+              {"allow-breaking", 0, "", "push although a dependent breaks"},
               {"expected-deployment", 0, "N", "project: fail unless N is the latest deployment"}},
     .help
     = "  FILE is YAML, JSON or Python; - is standard input. FILE.py pushes all its workflows, and\n"

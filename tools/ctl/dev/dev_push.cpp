@@ -20,6 +20,7 @@ namespace {
 push_state push_saved_files(invocation& call, const dev_directory& directory,
                             const push_state& before) {
   if (!is_project_directory(".")) {
+    call.given.flags["allow-breaking"] = {"true"};
     store_local_secrets(call, "./file", call.server);
     return push_loose_files(call, directory, before);
   }

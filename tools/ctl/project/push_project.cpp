@@ -159,7 +159,7 @@ result<file_errors> check_project(const invocation& call, const local_project& p
   for (const auto& found : elements_of(*plan, "consequences")) {
     const auto kind = text_of(found, "kind");
     const auto is_strict = kind == "DANGLING_NAME" || kind == "BROKEN_DEPENDENT";
-    if (!is_strict && kind != "UNUSABLE_CREDENTIAL" && kind != "UNPASSED_PARAM")
+    if (!is_strict && kind != "UNUSABLE_CREDENTIAL")
       continue;
     const auto finding = text_of(found, "path") + ": error: " + text_of(found, "message");
     for (auto& [file, diagnostics] : errors_by_file(project, bad_request(finding))) {

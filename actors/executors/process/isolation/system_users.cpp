@@ -3,6 +3,7 @@
 #include <grp.h>
 #include <pwd.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 namespace tutti::actors {
 
@@ -39,6 +40,21 @@ result<worker::sandbox_plan> look_up_user(const engine::account& account,
                               .groups = {groups.begin(), groups.begin() + count},
                               .user = name,
                               .home = has_home ? entry.pw_dir : ""};
+}
+
+bool can_switch_users() {
+  return ::geteuid() == 0;
+}
+
+std::vector<std::string> own_account_names() {
+  passwd entry{};
+  passwd* found = nullptr;
+  std::vector<char> buffer(std::size_t{64} << 10U);
+  std::vector<std::string> names;
+  if (::getpwuid_r(::geteuid(), &entry, buffer.data(), buffer.size(), &found) == 0 && found)
+    names.emplace_back(entry.pw_name);
+  names.push_back(std::to_string(::geteuid()));
+  return names;
 }
 
 } // namespace tutti::actors

@@ -10,4 +10,9 @@ namespace tutti::actors {
 /// user without a rule saying so.
 result<worker::sandbox_plan> look_up_user(const engine::account& account, const std::string& owner);
 
+bool can_switch_users();
+
+/// The name of the account of this process, if it has one, and then its UID.
+std::vector<std::string> own_account_names();
+
 } // namespace tutti::actors

@@ -1,9 +1,14 @@
 #include "runtime/engine/rules/job/isolation.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/engine/messages/outcome.hpp"
+#include "runtime/engine/rules/job/pod_choice.hpp"
 #include "runtime/engine/rules/job/setting_entries.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/step_types/strict_code.hpp"
 #include "runtime/params/coerce.hpp"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>
@@ -13,8 +18,8 @@
 // Turns the params `run_as`, `sandbox` and `container` into the isolation of a job. Each requested
 // feature also becomes a node label that the job needs, so a job is never sent to a node that would
 // ignore its sandbox. Unknown keys and invalid values are rejected for the same reason, at the push
-// if they are literals and otherwise when the attempt starts. A setting that has no effect where it
-// stands gets a warning.
+// if they are literals and otherwise when the attempt starts. A push also rejects a setting that
+// would have no effect.
 namespace tutti::engine {
 
 namespace {
@@ -135,14 +140,72 @@ bool has_isolation_maps(const model::param_map& all) {
   return !sandbox_entries(all).empty() || !container_entries(all).empty();
 }
 
+std::string written_account(const std::optional<model::param_map>& all) {
+  const auto* account = all ? all->find("run_as") : nullptr;
+  if (account == nullptr)
+    return {};
+  // The text of an expression is no account, and is refused as such.
+  return account->literal ? params::to_text(*account->literal) : account->expression.value_or("");
+}
+
+/// What keeps the server from running the step as the account. Empty if nothing does.
+std::string_view account_obstacle(const model::step& step, const std::string& name,
+                                  const engine_options& options) {
+  namespace types = model::step_types;
+  // For Maestro, `run_as` is an ordinary param.
+  const auto is_maestro_step = (step.type == model::step_type::notebook
+                                || step.type == model::step_type::kubernetes)
+                               && types::find_strict_code(step) == nullptr;
+  const auto is_pod = options.kubernetes && pod_kind_of(step) != pod_kind::none;
+  if (name.empty() || is_maestro_step || !(is_pod || types::runs_process(step.type)))
+    return {};
+  if (is_pod)
+    return options.run_as ? "" : "pods get an account only with the server option run-as; set it";
+  if (std::ranges::count(options.server_account, name) > 0)
+    return {};
+  if (!options.may_switch_users)
+    return "only root can switch users; run the server as root with the option run-as";
+  return options.run_as || (step.params && has_isolation_maps(*step.params))
+           ? ""
+           : "the server runs it as its own user; set the server option run-as";
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): the depth of a definition is limited
+void add_inapplicable_accounts(const std::vector<model::step>& steps, const std::string& outer,
+                               const engine_options& options, std::vector<std::string>& out) {
+  for (const auto& step : steps) {
+    const auto own = written_account(step.params);
+    const auto& name = own.empty() ? outer : own;
+    if (step.steps)
+      add_inapplicable_accounts(*step.steps, name, options, out);
+    else if (const auto obstacle = account_obstacle(step, name, options); !obstacle.empty())
+      out.push_back(fmt::format(
+        "step [{}], [run_as]: the step cannot run as [{}], because {}, or remove run_as",
+        std::string_view{step.id}, name, obstacle));
+  }
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): the depth of a definition is limited
+void add_misplaced_isolation(const std::vector<model::step>& steps, bool is_requested,
+                             std::vector<std::string>& out) {
+  for (const auto& step : steps) {
+    const auto has_own = step.params && has_isolation_maps(*step.params);
+    if (step.steps)
+      add_misplaced_isolation(*step.steps, is_requested || has_own, out);
+    else if (is_requested && !has_own && model::step_types::runs_process(step.type)
+             && !(step.params
+                  && (step.params->contains("sandbox") || step.params->contains("container"))))
+      out.push_back(fmt::format(
+        "step [{}]: sandbox and container do not apply as params of the workflow or of a loop; "
+        "write them on the job or under defaults, or rename the param",
+        std::string_view{step.id}));
+  }
+}
+
 } // namespace
 
 std::string run_as_of(const model::workflow& definition) {
-  const auto* given = definition.params ? definition.params->find("run_as") : nullptr;
-  if (!given)
-    return {};
-  // The text of an expression is no account, and is refused as such.
-  return given->literal ? params::to_text(*given->literal) : given->expression.value_or("");
+  return written_account(definition.params);
 }
 
 std::string run_as_of(const step_memory& memory) {
@@ -167,12 +230,9 @@ result<std::string> isolate(launch_job& job, const step_memory& memory,
   isolation_request.sandbox = isolation_request.sandbox || (policy && !policy->features.empty());
   if (asks_itself || policy)
     ask_for_features(job, policy);
-  if (!asks_itself && has_isolation_maps(memory.run->params()))
-    return std::string{
-      "sandbox and container apply only as params of the step itself, not of its workflow or loop"};
   if (!asks_itself && !isolation_request.sandbox && !isolation_request.run_as.empty())
-    return std::string{"run_as has no effect unless the node that runs the step isolates it, so "
-                       "the step may run as the server's account; set the server option run-as"};
+    return std::string{"run_as has no effect without the server option run-as, so the step runs "
+                       "as the server's account"};
   return std::string{};
 }
 
@@ -185,6 +245,21 @@ result<account> pod_account(const step_memory& memory, const run_as_policy& poli
       "a pod cannot run as {owner}; the option run-as of the server must name an account for ["
         + owner + "]"};
   return chosen;
+}
+
+std::vector<std::string> inapplicable_accounts(const model::workflow& definition,
+                                               const engine_options& options) {
+  std::vector<std::string> out;
+  if (!options.local_server)
+    add_inapplicable_accounts(definition.steps, run_as_of(definition), options, out);
+  return out;
+}
+
+std::vector<std::string> misplaced_isolation(const model::workflow& definition) {
+  std::vector<std::string> out;
+  add_misplaced_isolation(definition.steps,
+                          definition.params && has_isolation_maps(*definition.params), out);
+  return out;
 }
 
 status check_isolation(const model::step& step) {

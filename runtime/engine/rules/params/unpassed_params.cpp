@@ -78,24 +78,24 @@ std::vector<std::string> unpassed_params_of(const model::param_map& arguments,
 
 // NOLINTNEXTLINE(misc-no-recursion): the depth of a definition is limited
 void add_unpassed_params(const std::vector<model::step>& steps, const param_scope& scope,
-                         const template_reader& find, std::vector<std::string>& warnings) {
+                         const template_reader& find, std::vector<std::string>& errors) {
   for (const auto& step : steps) {
     // The calls inside a template are checked when that template is pushed.
     if (const auto callee = interface_of_callee(step, find)) {
       const auto arguments = step.params.value_or(model::param_map{});
       for (const auto& problem : unpassed_params_of(arguments, callee->params, scope))
-        warnings.push_back(template_problem(step.id, callee->name, callee->version, problem));
+        errors.push_back(template_problem(step.id, callee->name, callee->version, problem));
     } else if (step.steps) {
-      add_unpassed_params(*step.steps, scope_inside_loop(scope, step), find, warnings);
+      add_unpassed_params(*step.steps, scope_inside_loop(scope, step), find, errors);
     }
   }
 }
 
 } // namespace
 
-std::vector<std::string> unpassed_param_warnings(const model::workflow& caller,
-                                                 const template_reader& find) {
-  constexpr std::size_t warnings_max = 20;
+std::vector<std::string> unpassed_param_errors(const model::workflow& caller,
+                                               const template_reader& find) {
+  constexpr std::size_t errors_max = 20;
   param_scope scope;
   if (caller.params)
     add_to_scope(scope, *caller.params, "the caller");
@@ -103,18 +103,18 @@ std::vector<std::string> unpassed_param_warnings(const model::workflow& caller,
     for (const auto& trigger : *caller.signal_triggers)
       for (const auto& key : trigger.key_params.value_or(std::vector<std::string>{}))
         scope.emplace(key, "start_on");
-  std::vector<std::string> warnings;
-  add_unpassed_params(caller.steps, scope, find, warnings);
-  warnings.resize(std::min(warnings.size(), warnings_max));
-  return warnings;
+  std::vector<std::string> errors;
+  add_unpassed_params(caller.steps, scope, find, errors);
+  errors.resize(std::min(errors.size(), errors_max));
+  return errors;
 }
 
 std::optional<std::string> newly_unpassed_param(const model::workflow& before,
                                                 const model::workflow& after) {
-  const auto known = unpassed_param_warnings(before);
-  for (auto& warning : unpassed_param_warnings(after))
-    if (std::ranges::count(known, warning) == 0)
-      return std::move(warning);
+  const auto known = unpassed_param_errors(before);
+  for (auto& problem : unpassed_param_errors(after))
+    if (std::ranges::count(known, problem) == 0)
+      return std::move(problem);
   return std::nullopt;
 }
 

@@ -1,7 +1,6 @@
 #include "runtime/engine/entities/step/executors/process.hpp"
 
 #include "runtime/base/failure_reasons.hpp"
-#include "runtime/base/warning_reasons.hpp"
 #include "runtime/engine/rules/job/built_in_variables.hpp"
 #include "runtime/engine/rules/job/credentials.hpp"
 #include "runtime/engine/rules/job/events_file.hpp"
@@ -113,14 +112,14 @@ void process_executor::send_launch(bool again, bool first) {
   job->again = again;
   // A job that has started, or is being stopped, is only searched for and never started.
   job->find_only = attempt_.current_status() != step_status::starting || mem_.state.ending;
-  // `isolate` chooses the account that runs the job. It returns an error, or a warning that is
+  // `isolate` chooses the account that runs the job. It returns an error, or a note that is
   // usually empty.
   const auto warning = isolate(*job, mem_, ctx_.options->run_as.get());
   if (!warning && !job->find_only)
     return attempt_.fail_at_once(model::isolation_refusal + warning.error().message,
                                  failure_reason::isolation_unavailable);
   if (warning && !warning->empty() && first)
-    attempt_.warn(warning_reason::isolation_ignored, *warning);
+    attempt_.note(model::log_level::warn, *warning);
   if (auto text = first && mem_.params ? resource_warning(mem_.definition(), *mem_.params) : "";
       !text.empty())
     attempt_.note(model::log_level::warn, std::move(text));
