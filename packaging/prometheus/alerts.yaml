@@ -87,14 +87,15 @@ groups:
           description: "Check the disk of the data folder."
       - alert: TuttiDiskFillsUp
         expr: >-
-          tutti_disk_free_bytes < 2 * tutti_disk_reserve_bytes
+          tutti_disk_low == 1
+          or tutti_disk_free_bytes < 2 * tutti_disk_reserve_bytes
           or predict_linear(tutti_disk_free_bytes[1h], 4 * 3600) < tutti_disk_reserve_bytes
           or tutti_disk_free_inodes < 8192
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The disk is nearly full, or will be within four hours.
-          description: "'tutti node' shows what takes the space."
+          summary: The disk is filling up, or will be full within four hours.
+          description: "'tutti node' shows what takes the space. Add space, or set run-retention and step-log-retention."
       - alert: TuttiMemoryHigh
         expr: process_resident_memory_bytes / tutti_memory_limit_bytes > 0.8
         for: 10m

@@ -146,9 +146,9 @@ def test_the_table_of_defaults_matches_the_server(node, form):
         "Concurrent steps of a workflow": steps or "No limit",
         "Concurrent iterations of a loop": steps
         or in_file("runtime/engine/messages/outcome.hpp", r"default_concurrency = (\d+)"),
-        "Retention of runs": option("run-retention"),
-        "Retention of step logs on a node": option("step-log-retention"),
-        "Retention of signal events": option("signal-retention"),
+        "Retention of runs": option("run-retention").replace("0s", "No limit"),
+        "Retention of step logs on a node": option("step-log-retention").replace("0s", "No limit"),
+        "Retention of signal events": option("signal-retention").replace("0s", "No limit"),
     }
     assert {row: value for row, value in documented(form).items() if row not in ENGINE_RULES} == {
         row: str(value) for row, value in actual.items()

@@ -634,7 +634,7 @@ def visit_node(call):
         "get_cluster create_join_token delete_workflow"
     )
     call("change_cluster_settings", replicas=3)
-    call("set_cluster_settings", {"values": {"run-retention": "365d"}})
+    call("set_cluster_settings", {"values": {"run-retention": "365d"}, "allow_deletion": True})
     call("list_cluster_settings")
     call("change_node", node=1, action="uncordon")
     call("ask_shell", command="shards")

@@ -148,7 +148,7 @@ def test_a_restore_marks_a_new_store_and_rejects_that_of_another(start_node, tmp
 def test_the_join_command_has_what_a_member_does_not_adopt(start_node, tmp_path):
     shared = [
         "--run-retention",
-        "0s",
+        "999d",
         "--sandbox-network=false",
         "--blob-store",
         str(tmp_path / "the  $store"),
@@ -170,4 +170,4 @@ def test_the_join_command_has_what_a_member_does_not_adopt(start_node, tmp_path)
         for one in second.get("/cluster/settings")["elements"]
         if one["customized"]
     }
-    assert adopted == {"run-retention": "0s", "blob-store": shared[-1]}
+    assert adopted == {"run-retention": "999d", "blob-store": shared[-1]}

@@ -26,10 +26,9 @@ def test_one_edit_updates_all_users_of_a_calendar(node, tmp_path):
     assert "lists no holidays" in str(project.deploy(FILES)["warnings"])
     assert len(plan(project, "w")["runs"]) == 2
     assert "[bank] lists no holidays for 2025" in str(plan(project, "w")["warnings"])
+    refused = node.tutti("run", f"{project.name}.w", "--date", "2025-01-02", code=None)
+    assert refused.returncode != 0 and "[bank] lists no holidays" in refused.stderr
     project.run("w")
-    assert (
-        "[bank] lists no holidays" in node.tutti("get", f"{project.name}.w/1", "-o", "text").stdout
-    )
     (alone := tmp_path / "alone.yaml").write_text(
         "tutti: 2\n" + flow("alone", DAILY).replace("PROJECT", project.name)
     )

@@ -216,7 +216,7 @@ def test_a_change_is_validated_confirmed_and_audited(start_node):
 
 def test_a_single_node_follows_its_flags_even_if_its_copy_is_damaged(start_node):
     node = start_node(
-        "--shards", 1, "--run-retention", "0s", "--http-step-hosts", "localhost", "--steps-max", 5
+        "--shards", 1, "--run-retention", "999d", "--http-step-hosts", "localhost", "--steps-max", 5
     )
     node.tutti("cluster", "set", "environment=prod")
     node.stop()
@@ -226,7 +226,7 @@ def test_a_single_node_follows_its_flags_even_if_its_copy_is_damaged(start_node)
     assert (
         in_effect(node).items()
         >= {
-            "run-retention": "90d",
+            "run-retention": "0s",
             "http-step-hosts": "",
             "steps-max": "7",
             "environment": "prod",
@@ -236,7 +236,7 @@ def test_a_single_node_follows_its_flags_even_if_its_copy_is_damaged(start_node)
 
 
 def test_members_without_options_keep_history_and_files(start_cluster, tmp_path):
-    policy = ("--run-retention", "0s", "--blob-store", tmp_path / "blobs")
+    policy = ("--run-retention", "999d", "--blob-store", tmp_path / "blobs")
     names = [f"old{number}" for number in range(6)]
 
     def make_node(folder, *options):
@@ -289,7 +289,7 @@ def test_a_shorter_signal_retention_reaches_an_idle_signal(start_node):
 
 def test_a_member_that_missed_a_change_waits_for_the_cluster(start_cluster):
     cluster = start_cluster("--shards", 1, size=2)
-    cluster[0].tutti("cluster", "set", "run-retention=0s", "dead-after=1h")
+    cluster[0].tutti("cluster", "set", "run-retention=999d", "dead-after=1h", "--force")
     cluster[1].stop()
     shown = cluster[0].tutti("cluster", "set", "request-body-max=64KB", "-o", "text").stdout
     assert "the new value of request-body-max takes effect after a restart" in shown
@@ -303,7 +303,7 @@ def test_a_member_that_missed_a_change_waits_for_the_cluster(start_cluster):
     cluster[0].stop()
     cluster[1].options += ("--steps-max", 5)
     late = cluster.restart(1)
-    assert in_effect(late)["run-retention"] == "0s"
+    assert in_effect(late)["run-retention"] == "999d"
     assert (
         b"has not read the cluster settings"
         in late.call_once("POST", "/api/v3/workflows", {}, None).body
@@ -339,7 +339,7 @@ def test_a_restore_keeps_the_policy_names_its_keys_and_leaves_the_stores_alone(
         "--shards",
         1,
         "--run-retention",
-        "0s",
+        "999d",
         "--blob-store",
         tmp_path / "blobs",
         "--backup-to",
@@ -351,12 +351,12 @@ def test_a_restore_keeps_the_policy_names_its_keys_and_leaves_the_stores_alone(
     summary = offline(
         tmp_path, "admin", "restore", "--from", tmp_path / "backup", "--data", tmp_path / "data"
     )
-    assert (summary["settings"], summary["secret_key_ids"]) == ({"run-retention": "0s"}, [key])
+    assert (summary["settings"], summary["secret_key_ids"]) == ({"run-retention": "999d"}, [key])
     assert summary["omitted_settings"] == {"blob-store": str(tmp_path / "blobs")}
     copy = start_node("--listen", free_address(), folder=tmp_path)
     assert (
         in_effect(copy).items()
-        >= {"run-retention": "0s", "blob-store": "", "backup-to": ""}.items()
+        >= {"run-retention": "999d", "blob-store": "", "backup-to": ""}.items()
     )
     assert (
         f"{key}, which is MISSING"

@@ -122,14 +122,3 @@ def test_each_kind_of_push_says_that_run_date_is_another_day(node):
     assert note in deployed.stdout + deployed.stderr
     assert node.push(text.replace("tokyo.load", "alone")).stderr.count(note) == 1
     assert "UTC" not in node.push(workflow("local", "0 6 * * *", "Asia/Tokyo")).stderr
-
-
-@pytest.mark.parametrize(
-    ("params", "day"), [({}, "20250102"), ({"day": "$TARGET_RUN_DATE"}, "20250103")]
-)
-def test_a_push_says_if_a_date_key_is_the_date_in_utc(node, params, day):
-    name, start_on = f"keyed-{day}", {"keyed": {"day": "$day"}}
-    pushed = node.push(workflow(name, "0 6 * * *", "Asia/Tokyo", params=params, start_on=start_on))
-    node.tutti("run", name, "--date", "2025-01-03")
-    assert node.get(f"/workflows/{name}/instances/1")["params"]["day"]["evaluated_result"] == day
-    assert ("the key [day] of start_on is one day behind" in pushed.stderr) == (day == "20250102")

@@ -75,7 +75,6 @@ def test_an_editor_may_lengthen_the_retention_but_not_shorten_it(tmp_path):
             {"max_age": "1s", "min_runs": 5},
             {"max_age": "200d"},
             {"max_age": "forever", "max_runs": 9},
-            {},
         ):
             for target, body in (
                 (path, {"retention": policy}),

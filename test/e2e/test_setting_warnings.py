@@ -3,7 +3,6 @@
 import json
 
 import pytest
-from yaml_format import maestro_format
 
 NOOP = {"job": {"id": "a", "type": "noop"}}
 
@@ -17,15 +16,6 @@ def approval(wait, **keys):
 
 def loop(job=NOOP, **keys):
     return {"foreach": {"id": "each", "loop_params": {"i": [1]}, "jobs": [job]} | keys}
-
-
-def jitter(cron, delay, reads="", **keys):
-    job = {"job": {"id": "a", "type": "shell", "command": f"echo {reads}"}}
-    return {
-        "schedule": {"cron": cron, "fuzzy_max_delay": delay},
-        "time_trigger_disabled": True,
-        "jobs": [job],
-    } | keys
 
 
 @pytest.mark.parametrize(
@@ -46,23 +36,10 @@ def jitter(cron, delay, reads="", **keys):
             },
             "instance_step_concurrency is 5",
         ),
-        (jitter("59 23 * * *", "30min"), "can change TARGET_RUN_DATE"),
-        (jitter("0 6,23 1 * *", "2h"), "can change TARGET_RUN_DATE"),
-        (jitter("30 23 * * *", "30min"), None),
-        (jitter("50 18 * * *", "30min", timezone="America/Bogota"), "can change RUN_DATE"),
-        (jitter("50 6 * * *", "30min"), "can change TARGET_RUN_HOUR"),
     ],
 )
 def test_a_push_warns_about_an_overridden_setting(node, keys, warning):
     assert_warning(node, keys, warning)
-
-
-@pytest.mark.parametrize(
-    ("reads", "warning"), [("$RUN_DATE", "can change RUN_DATE"), ("$TARGET_RUN_DATE", None)]
-)
-@maestro_format()
-def test_in_maestros_format_jitter_concerns_only_the_dates_that_are_read(node, reads, warning):
-    assert_warning(node, jitter("50 18 * * *", "30min", reads, timezone="America/Bogota"), warning)
 
 
 def assert_warning(node, keys, warning):

@@ -151,7 +151,7 @@ def test_quick_steps_run_exactly_once_while_the_node_is_killed(start_node, tmp_p
     assert sorted(map(int, ran.read_text().split())) == list(range(400))
 
 
-def test_the_oldest_logs_go_before_the_disk_is_full(start_node, tmp_path):
+def test_a_filling_disk_is_reported_and_loses_logs_only_with_a_retention(start_node, tmp_path):
     disk = shutil.disk_usage(tmp_path)
     node = start_node(
         "--reserve-disk-bytes", f"{(disk.free - min(disk.free // 3, disk.total // 40)) >> 20}MB"
@@ -164,6 +164,11 @@ def test_the_oldest_logs_go_before_the_disk_is_full(start_node, tmp_path):
     (node.data / "ended").mkdir(exist_ok=True)
     old = (tmp_path / "day").rename(node.data / f"ended/{int(time.time()) // 86400 - 2}") / "old"
     node.run(workflow("new", a="echo kept"))
+    assert "is filling up" in node.tutti("status", code=None).stdout
+    assert "run-retention" in node.tutti("admin", "doctor", code=None).stdout
+    assert old.exists()
+    node.tutti("cluster", "set", "run-retention=90d", "step-log-retention=30d", "--force")
+    node.run(workflow("newer", a="true"))
     eventually(lambda: "step-logs-dropped" in node.log.read_text())
     assert not old.exists()
     assert node.tutti("logs", "new/1/a").stdout == "kept\n"

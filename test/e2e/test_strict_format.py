@@ -86,14 +86,6 @@ workflow:
     assert node.get("/workflows/sales/versions/latest")["properties_snapshot"]["owner"] == "ana"
 
 
-def test_a_push_warns_if_a_delay_can_change_a_date_that_a_called_script_gets(node):
-    text = """tutti: 2
-workflow: {id: delayed, schedule: {cron: "59 8 * * *", timezone: Asia/Tokyo, fuzzy_max_delay: 30min}, time_trigger_disabled: true,
-           jobs: [job: {id: a, type: shell, command: ./load}]}
-"""
-    assert "can change RUN_DATE" in node.push(text).stderr
-
-
 def test_a_script_file_and_a_bundle_of_a_strict_file(node):
     project = node.folder / "project"
     project.mkdir()

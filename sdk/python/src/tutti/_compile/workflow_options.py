@@ -280,7 +280,7 @@ def _add_start_on(workflow: dict[str, Any], option: Any, schemas: Mapping[str, S
         # A date without a default is that of the run, so the workflow can be backfilled.
         # Such an argument has the expression from `_argument_param`.
         if schemas[name].kind == "date" and "expression" in workflow["params"][name]:
-            workflow["params"][name] = {"type": "STRING", "value": "${RUN_DATE_ISO}"}
+            workflow["params"][name] = {"type": "STRING", "value": "${TARGET_RUN_DATE_ISO}"}
 
 
 def workflow_json(
