@@ -8,6 +8,7 @@
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/step_types/shell/fail_fast.hpp"
 #include "runtime/model/step_types/strict_code.hpp"
+#include "runtime/model/strict_params.hpp"
 
 #include <optional>
 #include <string>
@@ -138,6 +139,8 @@ void add_step_push_defaults(std::vector<step>& steps, bool is_strict) {
       add_step_push_defaults(*one.steps, is_strict);
     if (is_strict)
       mark_for_protocol_7(one);
+    if (is_strict)
+      mark_strict_params(one);
     // Maestro allows a `sub_type` without a template.
     if (is_strict && one.sub_type && step_types::runs_job(one.type))
       one.strict_template = true;
@@ -155,6 +158,8 @@ void add_step_push_defaults(std::vector<step>& steps, bool is_strict) {
 
 void add_push_defaults(workflow& definition, bool is_strict) {
   add_step_push_defaults(definition.steps, is_strict);
+  if (is_strict && definition.params)
+    mark_strict_validators(*definition.params);
   if (definition.signal_triggers)
     for (auto& trigger : *definition.signal_triggers)
       if (trigger.definitions) {

@@ -1,5 +1,6 @@
 #include "runtime/model/json.hpp"
 #include "test/scenario/support/world.hpp"
+#include "test/scenario/support/yaml_format.hpp"
 
 #include <boost/json.hpp>
 
@@ -48,20 +49,48 @@ TEST_CASE("values of a loop come from all its parts, in order, and leave nothing
   CHECK(w.rows_of('G') == 0);
 }
 
-TEST_CASE("iterations without a value give a zero or an empty text") {
-  world w;
-  w.push(R"~(
+TEST_CASE("a branch that was not taken adds no item, except a zero in Maestro's format") {
+  const auto* keys = R"~(
     dag: sequential
     jobs:
       - foreach:
           id: f
           ranges: {i: {from: 1, to: 4}}
           jobs:
-            - job: {id: look, type: noop, transition: [IF i == 2 THEN s]}
+            - job: {id: look, type: noop, transition: [IF i == 2 THEN s, IF i != 2 THEN t]}
             - job: {id: s, type: noop, params: {"!p<long>": "i"}}
+            - job: {id: t, type: noop}
+      - job:
+          id: a
+          type: noop
+          params:
+            "!all<array<long>>": params.getFromForeach('f', 's', 'p')
+            "!others<array<long>>": params.getFromForeach('f', 't', 'i')
+            "!filled<array<long>>": params.getFromForeachOrDefault('f', 's', 'p', '-1'))~";
+  world w;
+  w.push(keys);
+  w.start();
+  CHECK(w.step_param("a", "all") == "[2]");
+  CHECK(w.step_param("a", "others") == "[1,3]");
+  CHECK(w.step_param("a", "filled") == "[-1,2,-1]");
+  const maestro_format lenient;
+  w.push(keys);
+  w.start();
+  CHECK(w.step_param("a", "all", 2) == "[0,2,0]");
+}
+
+TEST_CASE("an iteration that succeeds without a collected output fails the reader") {
+  world w;
+  w.push(R"~(
+    dag: sequential
+    jobs:
+      - foreach: {id: f, loop_params: {i: [1, 2]}, jobs: [job: {id: s, type: shell, command: x}]}
       - job: {id: a, type: noop, params: {"!all<array<long>>": "params.getFromForeach('f', 's', 'p')"}})~");
   w.start();
-  CHECK(w.step_param("a", "all") == "[0,2,0]");
+  w.done("s", w.iteration("f", 1), R"({"p": 7})");
+  w.done("s", w.iteration("f", 2));
+  CHECK(w.run() == "FAILED");
+  CHECK(w.step_tells("a", "has succeeded without [p]"));
 }
 
 TEST_CASE("a step tells the others what the engine adds to its params") {

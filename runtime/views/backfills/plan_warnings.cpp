@@ -1,7 +1,6 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/bookkeeping/index/run_days.hpp"
-#include "runtime/engine/rules/start/key_params.hpp"
 #include "runtime/engine/state/run_date.hpp"
 #include "runtime/views/backfills/backfill.hpp"
 #include "runtime/views/rows.hpp"
@@ -138,11 +137,6 @@ status add_plan_warnings(const shard_reader& from, backfill_plan& plan,
       plan.warnings.push_back(*std::move(warning));
   if (plan.slots.empty())
     return unit{};
-  if (auto warning = unset_keys_warning(definition, plan.asked.run_params);
-      warning && !plan.refusal && std::ranges::any_of(plan.slots, [](const backfill_slot& slot) {
-        return slot.missing() && !slot.time.event_params;
-      }))
-    plan.warnings.push_back("the backfill has " + *warning);
   return missing_time_check{from, plan}.run();
 }
 

@@ -153,61 +153,11 @@ TEST_CASE("fail_on_warning fails the step that warns, also below the run") {
   CHECK(w.warnings().empty());
 }
 
-TEST_CASE("fail_on_warning does not fail a load that succeeded without a warning in 0.5.0") {
+TEST_CASE("fail_on_warning exempts no reason") {
   warning_world w;
-  w.start_nested("fail_on_warning: true\n");
-  w.warn("a", "[decimal_comma] the column has values such as 0,5", {1, 0, "child"});
-  CHECK(w.attempts("a", {1, 0, "child"}) == "#1 SUCCEEDED");
-  CHECK(w.step_tells("a", "values such as 0,5", {1, 0, "child"}));
-}
-
-TEST_CASE("fail_on_warning does not fail a merge that keeps the rows that its source has deleted") {
-  warning_world w;
-  w.start_nested("fail_on_warning: true\n");
-  w.warn("a", "[rows_kept] the table has 3 rows, but its source has 2", {1, 0, "child"});
-  CHECK(w.attempts("a", {1, 0, "child"}) == "#1 SUCCEEDED");
-}
-
-TEST_CASE("a start with the default file of start_on has a warning, or is rejected") {
-  warning_world w;
-  const auto keys
-    = "params: {file: a_2023-01-01.csv}\nstart_on: {landed: {day: $day, path: $file}}\n"
-      + one_noop();
-  const auto start = [&] {
-    auto order = w.start_order();
-    order.request.run_params
-      = model::from_json<model::param_map>(
-          boost::json::parse(R"({"day": {"type": "STRING", "value": "20230102"}})"))
-          .value();
-    return said(w.start_with(order));
-  };
-  w.push(keys);
-  CHECK(start() == "CREATED");
-  CHECK(w.shows("wf/ start_warning"));
-  CHECK(w.shows("not a file of that date"));
-  w.push("fail_on_warning: true\n" + keys);
-  CHECK(start() == "400");
-}
-
-TEST_CASE("a default that hides a value of the event has a warning") {
-  const std::string keyed = "start_on: {updated: {id: $company}}\n";
-  const std::map<std::string, bool> cases{
-    {keyed + "params: {name: none}", true},
-    {keyed + "quiet_period: 3s\nparams: {name: none}", true},
-    {"start_on: {updated: {}}\nparams: {name: none}", true},
-    {keyed + "params: {name: acme, rows: 5, id: other, company: none}", false},
-    {"start_on: {updated: {id: $company, name: $name}}\nparams: {name: none}", false}};
-  for (const auto& entry : cases) {
-    const auto& keys = entry.first;
-    const auto warns = entry.second;
-    INFO(keys);
-    warning_world w;
-    w.push(keys + "\n" + one_noop());
-    w.announce("updated", R"({"id": "c1", "name": "acme", "rows": 5})");
-    w.pass(5);
-    CHECK(w.warnings().empty() != warns);
-    CHECK(w.shows("start_warning: The run uses the default of [name], not") == warns);
-  }
+  w.start_jobs(shell_job("a"), "fail_on_warning: true\n");
+  w.warn("a", "[rows_kept] the table has 3 rows, but its source has 2");
+  CHECK(w.attempts("a") == "#1 FATALLY_FAILED");
 }
 
 TEST_CASE("a deployment warns if it has not checked all workflows") {

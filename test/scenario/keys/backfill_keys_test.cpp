@@ -76,12 +76,6 @@ TEST_CASE("a date without an event is not filled from a fixed file") {
   }
 }
 
-TEST_CASE("a manual start warns of a default file of another date") {
-  loader_world w{"params: {file: a_2023-01-01.csv}"};
-  const auto* day = R"(, "day": {"type": "STRING", "value": "20230102"})";
-  CHECK(w.tells("not a file of that date", w.start_day(2, day)));
-}
-
 TEST_CASE("a date with two files is rejected until one of them is withdrawn") {
   loader_world w{""};
   w.land(1, "a.csv");
@@ -156,7 +150,7 @@ TEST_CASE("a key that no step reads neither skips nor rejects a date") {
   w.land(1, "b.csv");
   const auto plan = w.plan(1, 2, "again");
   REQUIRE(!plan.refusal);
-  CHECK(plan.warnings.at(0).starts_with("the backfill has no value for [file]"));
+  CHECK(plan.warnings.empty());
   w.start_plan(plan);
   CHECK(w.run(4) == "SUCCEEDED");
 }

@@ -88,12 +88,13 @@ TEST_CASE("a call that waits for its turn leaves its permits to the earlier date
   CHECK(w.finish_totals() == "123");
 }
 
-TEST_CASE("a call that occupies the slot of an earlier date warns instead of waiting") {
+TEST_CASE("a call that occupies the slot of an earlier date fails instead of overtaking it") {
   calling_world w;
   w.push("jobs: [" + call_of("totals") + "]", {.workflow = "middle"});
   w.reach_calls(call_of("middle"));
   w.done("a", 1);
-  CHECK(w.finish_totals().size() == 3);
+  CHECK(w.finish_totals().starts_with("1"));
+  CHECK(w.run(3) == "FAILED");
   CHECK(w.step_tells("call", "may need the slot", {1, 0, "middle"}));
 }
 

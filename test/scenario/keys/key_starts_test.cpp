@@ -611,13 +611,11 @@ TEST_CASE("a backfill of a weekly rollup has the week of its date, and the key o
   CHECK(w.planned(7, 9) == "done done missing");
 }
 
-TEST_CASE("a start or a backfill that leaves a key without a value gets a warning") {
+TEST_CASE("a start without a value for a key that no step reads has no warning") {
   keyed_world w;
   w.push("start_on: {raw: {day: $day, region: $region}}\n" + one_noop());
-  CHECK(w.plan(1, 1).warnings.at(0).starts_with("the backfill has no value for [region]"));
-  CHECK(w.tells("no value for [region]", w.start_day(1)));
-  CHECK(
-    !w.tells("no value for", w.start_day(1, R"(, "region": {"type": "STRING", "value": "eu"})")));
+  CHECK(w.plan(1, 1).warnings.empty());
+  CHECK(!w.tells("no value for", w.start_day(1)));
 }
 
 TEST_CASE("wait_for and start_on order dates in any format") {

@@ -8,9 +8,7 @@
 
 #include "runtime/engine/state/call_turn.hpp"
 
-#include "runtime/base/warning_reasons.hpp"
 #include "runtime/engine/entities/step/processor.hpp"
-#include "runtime/engine/entities/step/step_attempt.hpp"
 #include "runtime/engine/entities/step/subworkflow.hpp"
 #include "runtime/engine/entities/step/workflow_limit.hpp"
 
@@ -58,7 +56,7 @@ void step_processor::on(const check_call_turn& request) {
 }
 
 /// Handles the response: asks again, waits, or continues with the call. With a `failure`, the step
-/// cannot wait, and calls out of order with a warning.
+/// can neither wait nor call in order, so it fails.
 void step_processor::on_call_turn(const past_step_checked& response) {
   constexpr time_ms pause_min_ms = 100;
   constexpr time_ms pause_max_ms = 10'000;
@@ -74,15 +72,15 @@ void step_processor::on_call_turn(const past_step_checked& response) {
     const auto waited = ctx_.now - state.state.execute_time.value_or(ctx_.now);
     return wake_after(std::clamp(waited / 50, pause_min_ms, pause_max_ms));
   }
+  clear_timer(timer_kind::sleep, state.wake_due);
   if (!response.complete)
-    step_attempt{*this}.warn(
-      warning_reason::call_order,
-      fmt::format("The subworkflow has depends_on_past, and starts before that of run {}, "
-                  "which has an earlier date. The step cannot wait for that run, because "
-                  "{}. Set depends_on_past on the calling step of the top-level workflow",
+    return fail_at_once(
+      fmt::format("The subworkflow has depends_on_past, and would start before that of run {}, "
+                  "which has an earlier date. The step cannot wait for that run, because {}. "
+                  "Restart this run after that one, and set depends_on_past on the calling step of "
+                  "the top-level workflow",
                   response.instance_id, response.failure));
   state.turn = call_turn::reached;
-  clear_timer(timer_kind::sleep, state.wake_due);
   if (state.permits == permit_state::held)
     gates().continue_after<permit_gate>();
   else

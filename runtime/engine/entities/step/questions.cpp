@@ -14,6 +14,7 @@
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/names/default_functions.hpp"
+#include "runtime/model/strict_params.hpp"
 #include "runtime/params/kinds.hpp"
 #include "runtime/params/masked.hpp"
 
@@ -45,7 +46,7 @@ std::int64_t chunks_of(std::int64_t iterations) {
 
 /// The answers to a question, one for each iteration that is no gap; null where there is no value.
 std::vector<const model::param*> all_answers(const step_memory& mem, std::int64_t number,
-                                             const step_question& question) {
+                                             const step_question& question, bool is_taken_only) {
   const auto gaps = gaps_of(mem, question.args[0]);
   std::vector<const model::param*> out;
   std::int64_t iteration = 0;
@@ -54,7 +55,7 @@ std::vector<const model::param*> all_answers(const step_memory& mem, std::int64_
     if (part == mem.answers.end())
       continue;
     for (auto& x : part->second)
-      if (!gaps.contains(++iteration))
+      if (!gaps.contains(++iteration) && !(is_taken_only && is_untaken(x)))
         out.push_back(x.evaluated_result ? &x : nullptr);
   }
   return out;
@@ -80,6 +81,23 @@ error null_in_loop(const step_question& question, std::int64_t iteration) {
                         + "column for [" + question.args[2] + "] in iteration "
                         + std::to_string(iteration) + " of [" + question.args[0]
                         + "]; use COALESCE, or call params.getFromForeachOrDefault");
+}
+
+/// An array of numbers, strings or booleans has no item that stands for a missing value.
+status check_no_placeholder(const step_question& question,
+                            const std::vector<const model::param*>& values) {
+  using enum model::param_type;
+  const auto is_scalar = [](const model::param* item) {
+    return item != nullptr
+           && (item->type == text || item->type == integer || item->type == decimal
+               || item->type == boolean);
+  };
+  if (std::ranges::count(values, nullptr) == 0 || std::ranges::none_of(values, is_scalar))
+    return unit{};
+  return kind::refuse(kind::internal,
+                      "getFromForeach: the step [" + question.args[1] + "] has succeeded without ["
+                        + question.args[2] + "] in some iterations of [" + question.args[0]
+                        + "]; report that output, or call params.getFromForeachOrDefault");
 }
 
 std::optional<model::value> value_of(const model::signal_values& all, std::string_view param,
@@ -273,7 +291,7 @@ result<model::value> step_functions::answered(std::size_t number, const std::str
       ec::bad_request,
       "The loop [" + question.args[0] + "] has " + std::to_string(question.total)
         + " iterations, too many for the size limit of a step's params (option params-max-chars)"};
-  auto values = all_answers(mem_, static_cast<std::int64_t>(number), question);
+  auto values = all_answers(mem_, static_cast<std::int64_t>(number), question, false);
   if (question.function == from_while)
     return while_value(question, values.empty() ? nullptr : values.front());
   if (values.empty() && question.total > 0)
@@ -282,6 +300,11 @@ result<model::value> step_functions::answered(std::size_t number, const std::str
                                           + "] that succeeded");
   if (const auto at = first_null(mem_, static_cast<std::int64_t>(number)); at != 0 && !fallback)
     return null_in_loop(question, at);
+  if (!fallback && question.function == from_foreach
+      && model::collects_taken_only(mem_.definition())) {
+    values = all_answers(mem_, static_cast<std::int64_t>(number), question, true);
+    TUTTI_TRY(check_no_placeholder(question, values));
+  }
   // Each step that has run has a `step_id`. The default must not hide a misspelled step, or a run
   // that retention has removed.
   if (fallback && question.total > 0 && std::ranges::count(values, nullptr) == std::ssize(values)) {

@@ -63,6 +63,7 @@ result<latest_run> latest_of(const std::string& inline_id, std::int64_t iteratio
 /// Marks an answer in its `meta`. Stored; older nodes take it for a missing value.
 constexpr auto gap_key = "gap";
 constexpr auto null_key = "null";
+constexpr auto untaken_key = "untaken";
 
 /// Whether a failure has kept the step from having a result.
 result<bool> step_is_gap(entity_id step, const latest_run& latest, const row_reader& reader) {
@@ -73,6 +74,13 @@ result<bool> step_is_gap(entity_id step, const latest_run& latest, const row_rea
   const auto ended_as = attempt.state.status;
   return ended_as != model::step_status::succeeded
          && !(latest.flawless && ended_as == model::step_status::unsatisfied && !attempt.skip);
+}
+
+/// Whether no transition has selected the step.
+result<bool> step_is_untaken(entity_id step, const row_reader& reader) {
+  step.run_id = TUTTI_TRY(run_with_values(step, reader));
+  const auto attempt = TUTTI_TRY(load_latest_attempt(step, reader));
+  return attempt.state.status == model::step_status::unsatisfied;
 }
 
 /// A loop param, or `loop_index`, as a step of an iteration saw it. `loops` caches the loop specs
@@ -144,6 +152,10 @@ bool is_gap(const model::param& value) {
   return value.meta.contains(gap_key);
 }
 
+bool is_untaken(const model::param& value) {
+  return value.meta.contains(untaken_key);
+}
+
 bool is_null_result(const model::param& value) {
   return value.meta.contains(null_key);
 }
@@ -202,8 +214,12 @@ values_of_part(const std::string& inline_id, std::uint64_t ended,
       continue;
     }
     auto value = value_of_step(step, what.step_id, what.param, reader);
-    if (value && !value->evaluated_result)
+    if (value && !value->evaluated_result) {
+      const auto is_unselected = TUTTI_TRY(step_is_untaken(step, reader));
       value = loop_param_of(step, what.param, loops, reader);
+      if (value && is_unselected)
+        value->meta.set(untaken_key, "true");
+    }
     TUTTI_TRY(value);
     // An iteration that a restart has kept never ran a step that the new version adds.
     if (!value->evaluated_result && step.run_id != run

@@ -39,6 +39,9 @@ envelope told(const ask_values& what, std::vector<model::param> values);
 /// failure.
 bool is_gap(const model::param& value);
 
+/// Whether the step was in a branch that its iteration has not taken.
+bool is_untaken(const model::param& value);
+
 /// Whether an answer stands for an output that a SQL step has left out, as it does for a NULL.
 bool is_null_result(const model::param& value);
 

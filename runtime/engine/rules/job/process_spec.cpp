@@ -1,6 +1,5 @@
 #include "runtime/engine/rules/job/process_spec.hpp"
 
-#include "runtime/base/warning_reasons.hpp"
 #include "runtime/engine/rules/graph/restart_path.hpp"
 #include "runtime/engine/rules/job/cache_key.hpp"
 #include "runtime/engine/rules/job/file_params.hpp"
@@ -119,11 +118,7 @@ struct builder {
   bool is_command_string = false;
   visible_params visible{mem};
 
-  error bad(std::string what) const {
-    // The settings may be incomplete because their template is missing.
-    for (const auto& warning : mem.state.warnings.listed)
-      if (warning.reason == warning_reason::template_mismatch)
-        what += "; " + warning.message;
+  error bad(const std::string& what) const {
     return {ec::bad_request, "step " + to_string(mem.id) + ": " + what};
   }
 

@@ -3,13 +3,14 @@
 #include "runtime/access/step_rights.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/engine/rules/params/arguments.hpp"
+#include "runtime/model/strict_params.hpp"
 #include "runtime/params/references.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-// Compares the calls of a subworkflow with the callee's definition. It warns about an argument that
+// Compares the calls of a subworkflow with the callee's definition. It rejects an argument that
 // the callee would ignore, and finds the calls that a new version of the callee would break. Only
 // problems that the change introduces are reported, and a call that names a fixed version is not
 // affected.
@@ -21,24 +22,13 @@ bool callee_declares(const model::workflow& callee, const std::string& name) {
   return callee.params && callee.params->contains(name);
 }
 
-bool callee_reads(const model::workflow& callee, const std::string& name) {
-  const auto param_reads = [&](const auto& entry) {
-    return params::param_references(entry.second).contains(name);
-  };
-  const auto step_reads = [&](const auto* step) {
-    return params::step_references(*step).contains(name);
-  };
-  return (callee.params && std::ranges::any_of(*callee.params, param_reads))
-         || std::ranges::any_of(access::all_steps(callee.steps), step_reads);
-}
-
 std::vector<argument_problem> problems_of_call(const model::workflow& callee,
                                                const model::param_map& arguments,
                                                const params::expression_evaluator* language) {
   auto problems = check_arguments(callee, arguments, language);
   std::erase_if(problems, [&](const auto& problem) {
     return problem.kind == argument_problem::kind_type::undeclared
-           && callee_reads(callee, problem.name);
+           && reads_param(callee, problem.name);
   });
   return problems;
 }
@@ -65,9 +55,20 @@ model::param_map arguments_of_call(const model::workflow& caller, const model::s
 
 } // namespace
 
+bool reads_param(const model::workflow& definition, const std::string& name) {
+  const auto param_reads = [&](const auto& entry) {
+    return params::param_references(entry.second).contains(name);
+  };
+  const auto step_reads = [&](const auto* step) {
+    return params::step_references(*step).contains(name);
+  };
+  return (definition.params && std::ranges::any_of(*definition.params, param_reads))
+         || std::ranges::any_of(access::all_steps(definition.steps), step_reads);
+}
+
 std::vector<std::string> call_argument_names(const model::step& call) {
   std::vector<std::string> names;
-  if (!call.params)
+  if (!model::has_strict_arguments(call))
     return names;
   for (const auto& entry : *call.params)
     if (!is_call_setting(entry.first))
@@ -79,18 +80,15 @@ std::vector<std::string> call_argument_names(const model::step& call) {
   return names;
 }
 
-std::vector<std::string> ignored_argument_warnings(const model::workflow& callee,
-                                                   const std::vector<std::string>& arguments) {
-  constexpr std::size_t warnings_max = 10;
-  std::vector<std::string> warnings;
+status check_call_argument_names(const model::workflow& callee,
+                                 const std::vector<std::string>& arguments) {
   for (const auto& name : arguments)
-    if (warnings.size() < warnings_max && !callee_declares(callee, name)
-        && !callee_reads(callee, name))
-      warnings.push_back(
+    if (!callee_declares(callee, name) && !reads_param(callee, name))
+      return bad_request(
         fmt::format("In the call of [{}], {}. Correct the call, or declare the param.",
                     std::string_view{callee.id},
                     undeclared_argument_message(name, callee.params.value_or(model::param_map{}))));
-  return warnings;
+  return unit{};
 }
 
 std::vector<std::string> broken_calls(const model::workflow& caller, const std::vector<use>& calls,

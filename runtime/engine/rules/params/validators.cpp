@@ -2,6 +2,7 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/model/access/param_origin.hpp"
+#include "runtime/model/strict_params.hpp"
 
 #include <array>
 #include <utility>
@@ -9,7 +10,7 @@
 // Evaluates the `validator` of a param. Numeric annotations such as `@Min(1)` are translated to SEL
 // conditions. Maestro stores validators without enforcing them, so existing definitions may violate
 // their own. Only values that a caller has supplied are therefore checked, and a default that fails
-// gets just a warning.
+// gets just a warning. In the strict format, a validator checks every value except its default.
 namespace tutti::engine {
 
 namespace {
@@ -58,7 +59,9 @@ model::param evaluated_param(const model::value& result, model::param_origin ori
 
 status check_supplied_value(const std::string& name, const model::param& declared,
                             const model::param& value, const condition_check& holds) {
-  if (value.origin == 0 || !value.evaluated_result)
+  const auto is_strict = model::has_strict_validator(declared)
+                         && value.evaluated_result != declared.literal;
+  if ((value.origin == 0 && !is_strict) || !value.evaluated_result)
     return unit{};
   const auto good = declared.validator ? validator_holds(*declared.validator, value, holds)
                                        : result<bool>{true};
@@ -67,7 +70,7 @@ status check_supplied_value(const std::string& name, const model::param& declare
                        + *declared.validator + "]");
   // Maestro stores any string as a validator. One that cannot be evaluated therefore rejects only
   // the values of callers who have no more than the `run` role.
-  if (!good && model::origin::is_restricted_or_listed(value.origin))
+  if (!good && (is_strict || model::origin::is_restricted_or_listed(value.origin)))
     return bad_request("the validator [" + *declared.validator + "] of param [" + name
                        + "] cannot be evaluated: " + good.error().message);
   // The entries of a map can have their own validators and origins.
@@ -142,7 +145,7 @@ status check_supplied_values(const model::param_map& declared, const model::para
     return params::evaluate_condition("validator", condition, scope, own, now);
   };
   for (const auto& [name, x] : declared)
-    if (const auto* value = evaluated.find(name); value && value->origin != 0)
+    if (const auto* value = evaluated.find(name); value && (value->origin != 0 || x.validator))
       TUTTI_TRY(check_supplied_value(name, x, *value, holds));
   return unit{};
 }

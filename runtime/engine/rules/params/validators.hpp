@@ -20,7 +20,7 @@ result<bool> validator_holds(const std::string& validator, const model::param& v
 
 /// Checks the `evaluated` params that a caller has supplied, or that are derived from such params,
 /// against the validators in `declared`. As in Maestro, the definition's own values are not
-/// checked.
+/// checked, unless the validator is strict and the value is computed.
 status check_supplied_values(const model::param_map& declared, const model::param_map& evaluated,
                              const params::step_inputs& scope, std::int64_t now);
 

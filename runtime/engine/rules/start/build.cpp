@@ -1,5 +1,6 @@
 #include "runtime/engine/rules/start/build.hpp"
 
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rules/job/isolation.hpp"
 #include "runtime/engine/rules/params/call_arguments.hpp"
 #include "runtime/engine/rules/params/param_lists.hpp"
@@ -7,7 +8,7 @@
 #include "runtime/engine/rules/params/param_schema.hpp"
 #include "runtime/engine/rules/params/spec_rules.hpp"
 #include "runtime/engine/rules/params/supplied_params.hpp"
-#include "runtime/engine/rules/start/key_defaults.hpp"
+#include "runtime/engine/rules/start/event_values.hpp"
 #include "runtime/engine/rules/start/key_params.hpp"
 #include "runtime/engine/state/child_run.hpp"
 #include "runtime/engine/state/scheduled_dates.hpp"
@@ -100,7 +101,9 @@ result<run_spec> outline_run(const start_inputs& in, const surroundings& around)
   if (const auto& order = in.request->child) {
     take_order(spec, *order);
     spec.properties.deployment = order->deployment;
-    spec.warnings = ignored_argument_warnings(*in.definition, order->arguments);
+    // A member of protocol 7 also lists the arguments of a call in Maestro's format.
+    if (around.protocol == nullptr || (*around.protocol)() >= protocol_8)
+      TUTTI_TRY(check_call_argument_names(*in.definition, order->arguments));
   }
   auto& props = in.snapshot->properties;
   spec.properties.create_time = in.snapshot->create_time.value_or(0);
@@ -120,12 +123,6 @@ result<run_spec> outline_run(const start_inputs& in, const surroundings& around)
   restrict_unlisted_run_params(spec);
   add_trigger_params(spec, *in.definition, in.request->time_trigger, around.now);
   restrict_announced_params(spec, *in.definition);
-  if (!spec.signals && !spec.is_child)
-    for (const auto check : {unset_keys_warning, default_file_warning})
-      if (auto warning = check(*in.definition, spec.run_params))
-        spec.warnings.push_back("The run has " + *warning + ".");
-  if (auto warning = ignored_event_params_warning(*in.definition, spec))
-    spec.warnings.push_back(*std::move(warning));
   return spec;
 }
 
@@ -166,7 +163,8 @@ status evaluate_run(run_spec& spec, const start_inputs& in, const surroundings& 
   // A restart has what the first run made of it.
   if (auto& alerting = spec.properties.alerting)
     alerting = params::resolve_alerting(*alerting, spec.params, inputs.instance);
-  return set_timeout(spec, *in.definition, around.now);
+  TUTTI_TRY(set_timeout(spec, *in.definition, around.now));
+  return check_event_values(spec, *in.definition);
 }
 
 model::timeline_event failure_event(const error& why, std::string headline, time_ms now) {

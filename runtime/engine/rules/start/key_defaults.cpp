@@ -1,6 +1,7 @@
 #include "runtime/engine/rules/start/key_defaults.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/engine/rules/params/call_arguments.hpp"
 #include "runtime/engine/rules/start/key_params.hpp"
 #include "runtime/engine/rules/start/key_rule.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
@@ -117,7 +118,8 @@ std::optional<std::string> default_file_warning(const model::workflow& definitio
     return std::nullopt;
   const auto day = *time / 86'400'000;
   for (const auto& name : defaulted_keys(definition, run_params))
-    if (is_file_without_day(default_of_key(definition, run_params, name, day).value_or(""), day))
+    if (is_file_without_day(default_of_key(definition, run_params, name, day).value_or(""), day)
+        && reads_param(definition, name))
       return fmt::format(
         "the default of [{0}], which is not a file of that date; set it with -p {0}=VALUE", name);
   return std::nullopt;

@@ -20,7 +20,7 @@ std::optional<std::string> default_of_key(const model::workflow& definition,
 /// file, or a name with any extension and a digit or a directory.
 bool is_file_name(std::string_view value);
 
-/// For a start with a date: names a key whose default is not a file of that date.
+/// For a start with a date: names a key that is read, and whose default is not a file of that date.
 std::optional<std::string> default_file_warning(const model::workflow& definition,
                                                 const model::param_map& run_params);
 

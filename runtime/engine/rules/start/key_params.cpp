@@ -215,7 +215,8 @@ std::optional<std::string> ignored_event_params_warning(const model::workflow& d
   if (names.empty())
     return std::nullopt;
   return fmt::format(
-    "The run uses the default of [{0}], not the value in its event: only keys become parameters. "
+    "The run would use the default of [{0}], not the value in its event: only keys become "
+    "parameters. "
     "For one run per value, add {1}: ${1} to start_on. Otherwise remove or rename the parameter, "
     "and read the event with tutti.events() or params.getFromSignal().",
     fmt::join(names, ", "), *names.begin());

@@ -2,6 +2,7 @@
 
 #include "runtime/base/invariant.hpp"
 #include "runtime/engine/rules/job/isolation.hpp"
+#include "runtime/engine/rules/params/call_arguments.hpp"
 #include "runtime/engine/rules/params/param_lists.hpp"
 #include "runtime/engine/rules/params/spec_rules.hpp"
 #include "runtime/engine/rules/params/supplied_params.hpp"
@@ -16,22 +17,30 @@
 
 // Moves a queued run to a newer version, so that a fix also applies to the runs that are already
 // waiting. The run keeps its number, its date and the params of its start, and everything else is
-// evaluated again, as of its creation time. What the new version would have done differently, such
-// as other triggers, becomes a warning.
+// evaluated again, as of its creation time. It fails if the new version would ignore one of
+// those params, or needs an order of dates that the run has no place in.
 namespace tutti::engine {
 
 namespace {
 
-void warn_about_kept_values(run_spec& spec, const model::workflow& from,
-                            const model::workflow& to) {
+status check_kept_values(const run_spec& spec, const model::workflow& from,
+                         const model::workflow& to) {
   const auto declares = [](const model::workflow& definition, const std::string& name) {
     return definition.params && definition.params->contains(name);
   };
   for (const auto& entry : spec.run_params)
-    if (declares(from, entry.first) && !declares(to, entry.first))
-      spec.warnings.push_back(
-        fmt::format("The run was started with the param [{}], which version {} does not declare.",
-                    entry.first, spec.version_id));
+    if (declares(from, entry.first) && !declares(to, entry.first) && !reads_param(to, entry.first))
+      return bad_request(fmt::format("the run was started with the param [{}], which version {} "
+                                     "does not declare; start a new run",
+                                     entry.first, spec.version_id));
+  if (has_past_step(to) && !has_past_step(from))
+    return bad_request("the run was queued without depends_on_past, so it would not wait for "
+                       "earlier dates; start a new run");
+  return unit{};
+}
+
+void warn_about_other_triggers(run_spec& spec, const model::workflow& from,
+                               const model::workflow& to) {
   const auto is_triggered = spec.initiator.type != model::initiator_type::manual
                             || spec.backfill_id != 0;
   const std::vector<model::time_trigger> none;
@@ -42,9 +51,6 @@ void warn_about_kept_values(run_spec& spec, const model::workflow& from,
     spec.warnings.push_back(fmt::format("Version {} has other triggers. The run keeps the date and "
                                         "the values that it was started with.",
                                         spec.version_id));
-  if (has_past_step(to) && !has_past_step(from))
-    spec.warnings.emplace_back(
-      "The run was queued without depends_on_past, so it may not wait for earlier dates.");
 }
 
 } // namespace
@@ -54,7 +60,7 @@ status rebuild_moved_run(run_spec& spec, const move_run& request, const model::w
   invariant(spec.run_id == 1 && !spec.is_child, "only the first run of a root instance is moved");
   if (from.time_triggers != to.time_triggers)
     store_planned_schedule(spec, from, to);
-  warn_about_kept_values(spec, from, to);
+  warn_about_other_triggers(spec, from, to);
   auto& properties = spec.properties;
   // The new definition must not run with the permissions of a former owner.
   const auto owner = std::exchange(properties.owner,
@@ -84,7 +90,7 @@ status rebuild_moved_run(run_spec& spec, const move_run& request, const model::w
   if (!spec.warnings.empty() && to.fail_on_warning.value_or(false))
     return bad_request("fail_on_warning is set, and the run has a warning: "
                        + spec.warnings.front());
-  return unit{};
+  return check_kept_values(spec, from, to);
 }
 
 } // namespace tutti::engine

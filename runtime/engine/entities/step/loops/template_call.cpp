@@ -1,7 +1,6 @@
 #include "runtime/engine/entities/step/loops/template_call.hpp"
 
 #include "runtime/base/invariant.hpp"
-#include "runtime/base/warning_reasons.hpp"
 #include "runtime/engine/rules/params/supplied_params.hpp"
 #include "runtime/params/limits.hpp"
 
@@ -32,7 +31,7 @@ status report_ignored_template_settings(step_attempt attempt,
   if (!findings.empty() && attempt.memory().definition().strict_template.value_or(false))
     return bad_request(findings.front());
   for (const auto& finding : findings)
-    attempt.warn(warning_reason::template_mismatch, finding);
+    attempt.note(model::log_level::warn, finding);
   return unit{};
 }
 

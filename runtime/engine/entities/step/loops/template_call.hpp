@@ -8,7 +8,7 @@ namespace tutti::engine {
 /// Makes the template's outputs params of the step. Errors: they are too large.
 status take_template_outputs(step_attempt attempt);
 
-/// For a template in Maestro's form. Each finding is a warning, or an error in a strict step.
+/// For a template in Maestro's form. A finding fails a strict step, and is noted in any other.
 status report_ignored_template_settings(step_attempt attempt,
                                         const std::vector<std::string>& findings);
 
