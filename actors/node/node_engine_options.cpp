@@ -75,8 +75,7 @@ std::shared_ptr<const engine::engine_options> node::make_engine_options() const 
                                                                    : options.run_retention_ms,
                        .keep_failed_ms = options.failed_run_retention_ms,
                        .max_runs = options.runs_kept_max,
-                       .min_runs = options.runs_kept_min,
-                       .default_age = options.run_retention_ms == policy::run_retention_ms};
+                       .min_runs = options.runs_kept_min};
   if (auto weights = ::tutti::config::parse_owner_weights(options.owner_weights))
     limits->owner_weights = std::move(*weights);
   limits->priority_aging_ms = options.priority_aging_ms;

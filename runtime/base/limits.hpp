@@ -19,10 +19,10 @@ struct workflow_limits {
   std::int64_t default_step_concurrency = 0; ///< 0 = any number
   std::int64_t queued_starts_max = 1'000'000;
   std::int64_t leaf_steps_max = 10'000'000;
-  std::int64_t depth_max = 10;                           ///< a child of this depth is refused
-  std::int64_t signal_retention_ms = 400LL * 86'400'000; ///< 0 = for ever
+  std::int64_t depth_max = 10;          ///< a child of this depth is refused
+  std::int64_t signal_retention_ms = 0; ///< 0 = permanently
   /// How long the record of a key outlives its last change; 0 = permanently.
-  std::int64_t partition_retention_ms = 800LL * 86'400'000;
+  std::int64_t partition_retention_ms = 0;
 
   /// Takes over the limits of another struct, and leaves the members of a derived one alone.
   void set_limits(const workflow_limits& from) { *this = from; }
@@ -35,8 +35,6 @@ namespace tutti::policy {
 /// The timeout of a run or a job whose definition has none.
 inline constexpr std::int64_t default_timeout_ms = 10LL * 86'400'000;
 inline constexpr std::int64_t timeout_max_ms = 120LL * 86'400'000;
-
-inline constexpr std::int64_t run_retention_ms = 90LL * 86'400'000;
 
 inline constexpr std::int64_t passivate_after_ms = 60'000;
 

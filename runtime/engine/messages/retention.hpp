@@ -14,15 +14,12 @@
 /// parent may still need it. Stored: append members only.
 namespace tutti::engine {
 
-/// A complete retention policy. The initial values keep everything; they are the stored format,
-/// not the defaults of the options.
+/// A complete retention policy. The initial values keep everything. Stored; do not reuse field 5.
 struct retention_policy {
   time_ms max_age_ms = model::forever_ms;
   time_ms keep_failed_ms = 0;
   std::int64_t max_runs = 0; ///< 0 = any number
   std::int64_t min_runs = 0;
-  /// Nobody chose `max_age_ms`, so runs from before the upgrade age from the upgrade on.
-  bool default_age = false;
 
   bool operator==(const retention_policy&) const = default;
 
@@ -31,8 +28,7 @@ struct retention_policy {
     using model::field;
     return field_list(field(1, "max_age_ms", &Self::max_age_ms),
                       field(2, "keep_failed_ms", &Self::keep_failed_ms),
-                      field(3, "max_runs", &Self::max_runs), field(4, "min_runs", &Self::min_runs),
-                      field(5, "default_age", &Self::default_age));
+                      field(3, "max_runs", &Self::max_runs), field(4, "min_runs", &Self::min_runs));
   }
 };
 

@@ -76,6 +76,18 @@ TEST_CASE("three good copies need no warning, but one on a disk that takes nothi
   CHECK(found.problems.at(0).message.starts_with("node 3 cannot write"));
 }
 
+TEST_CASE("a disk that fills up is reported with a retention as its remedy, until it is full") {
+  auto seen = one_shard_on({1, 2, 3}, 3);
+  seen.members[2].low_disk_space = "900 MB free";
+  const auto found = assess_health(seen);
+  CHECK(found.copies_min == 3);
+  REQUIRE(found.problems.size() == 1);
+  CHECK(found.problems[0].message.starts_with("the disk of node 3 is filling up (900 MB free)"));
+  CHECK(found.problems[0].remedy.find("run-retention") != std::string::npos);
+  seen.members[2].read_only = true;
+  CHECK(assess_health(seen).problems.size() == 1);
+}
+
 TEST_CASE("too few nodes for all copies are told with what that risks") {
   const auto two = assess_health(one_shard_on({1, 2}, 2));
   CHECK(two.replicas_wanted == 2);

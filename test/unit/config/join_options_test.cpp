@@ -22,12 +22,12 @@ TEST_CASE("a new member gets the policy of a member, but not its identity or cap
   member.zone = "a";
   member.process_slots = 0;
   CHECK(join_arguments(member).empty());
-  member.run_retention_ms = 0;
+  member.run_retention_ms = 86'400'000;
   member.sandbox_network = false;
   member.executor_listen = "10.0.0.1:7072";
   member.blob_store = "blobs";
   CHECK(join_arguments(member)
-        == "--run-retention 0s --sandbox-network=false --executor-listen HOST:7072 --blob-store "
+        == "--run-retention 1d --sandbox-network=false --executor-listen HOST:7072 --blob-store "
            "/srv/blobs");
 }
 

@@ -106,7 +106,7 @@ TEST_CASE("a member without its flag keeps a blob store that another has adopted
 TEST_CASE("an upgraded cluster takes the value that deletes least, in any order") {
   check_upgrade("run-retention", {"7d", "0s", "365d"}, "0s");
   check_upgrade("run-retention", {"7d", "30d", "1d"}, "30d");
-  check_upgrade("run-retention", {"7d", nullptr, "7d"}, "90d");
+  check_upgrade("run-retention", {"7d", nullptr, "7d"}, "0s");
   check_upgrade("runs-kept-max", {"5", nullptr, "9"}, "0");
   check_upgrade("runs-kept-min", {"5", nullptr, "10"}, "10");
   check_upgrade("audit-max-bytes", {"900MB", nullptr, "2GB"}, "2GB");
@@ -131,12 +131,12 @@ TEST_CASE("the reports of members settle, whatever their flags") {
 
 TEST_CASE("one member cannot shorten a retention that others have adopted") {
   settings_cluster cluster{"run-retention"};
-  cluster.start(1, "0s");
-  CHECK(cluster.start(2, nullptr) == "0s");
+  cluster.start(1, "30d");
+  CHECK(cluster.start(2, nullptr) == "30d");
   CHECK(cluster.start(1, "1d") == "1d");
-  CHECK(cluster.used_by(2) == "0s");
+  CHECK(cluster.used_by(2) == "30d");
   CHECK(cluster.has_conflict());
-  CHECK(cluster.start(1, nullptr) == "0s");
+  CHECK(cluster.start(1, nullptr) == "30d");
   CHECK_FALSE(cluster.has_conflict());
   cluster.start(1, "1d");
   cluster.start(2, "1d");
@@ -161,9 +161,8 @@ TEST_CASE("a value that was set outlives flags, and deletes more only if confirm
   CHECK(cluster.set("52w").empty());
   CHECK(cluster.used_by(1) == "30d");
   CHECK(cluster.start(1, nullptr) == "364d");
-  CHECK(cluster.set(std::nullopt).find("--force") != std::string::npos);
-  CHECK(cluster.set(std::nullopt, true).empty());
-  CHECK(cluster.value() == "90d");
+  CHECK(cluster.set(std::nullopt).empty());
+  CHECK(cluster.value() == "0s");
 }
 
 TEST_CASE("no cluster setting names a file, or how steps are started") {
