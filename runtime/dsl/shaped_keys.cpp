@@ -296,7 +296,7 @@ constexpr shaped_key all_shaped_keys[] = {
    .short_for = "signal_triggers",
    .read = read_start_on,
    .help = "Signals that start a run, joined by the params that they set",
-   .example = "{db/orders: {day: $RUN_DATE}}",
+   .example = "{db/orders: {day: $TARGET_RUN_DATE}}",
    .schema = "{anyOf: [{$ref: '#/definitions/inputs'}, {type: array, items: {$ref: "
              "'#/definitions/inputs'}}]}"},
   {.name = "signal_triggers",
@@ -417,7 +417,7 @@ constexpr shaped_key all_shaped_keys[] = {
    .short_for = "signal_dependencies",
    .read = read_wait_for,
    .help = "Signals that the job waits for",
-   .example = "{db/orders: {day: $RUN_DATE}}",
+   .example = "{db/orders: {day: $TARGET_RUN_DATE}}",
    .schema = "{anyOf: [{$ref: '#/definitions/signals'}, {type: array, items: {$ref: "
              "'#/definitions/signals'}}]}"},
   {.name = "wait_timeout",
@@ -492,7 +492,7 @@ constexpr shaped_key all_shaped_keys[] = {
    .short_for = "signal_outputs",
    .read = read_announce,
    .help = "Signals that the job sends when it succeeds",
-   .example = "{db/clean: {day: $RUN_DATE}}",
+   .example = "{db/clean: {day: $TARGET_RUN_DATE}}",
    .schema = "{anyOf: [{$ref: '#/definitions/signals'}, {type: array, items: {$ref: "
              "'#/definitions/signals'}}]}"},
   {.name = "retry_policy",

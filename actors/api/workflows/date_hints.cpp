@@ -1,12 +1,9 @@
 #include "actors/api/workflows/date_hints.hpp"
 
-#include "runtime/cron/jitter.hpp"
 #include "runtime/cron/schedule.hpp"
 #include "runtime/cron/wall_time.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/model/json.hpp"
-#include "runtime/model/signals/signal_keys.hpp"
-#include "runtime/model/step_types/strict_code.hpp"
 #include "runtime/params/defaults.hpp"
 
 #include <fmt/format.h>
@@ -16,12 +13,10 @@
 #include <map>
 #include <set>
 
-// Warns when a time trigger and a built-in date parameter that the workflow reads do not fit
-// together. RUN_DATE is in UTC, so it can be another day than that of the schedule. Daylight saving
-// time can give two runs the same date or hour and skip another, and a random delay can move a run
-// into the next day. Such a workflow works for months, and then processes one partition twice. The
-// checks do not reason about cron expressions: they compute sample run times in both seasons of a
-// fixed year, and compare the resulting dates.
+// Hints about those of Maestro's built-in dates that do not follow the schedule's time zone.
+// RUN_DATE is in UTC, so it can be another day than that of the schedule, and daylight saving time
+// can give two runs the same date or hour. The checks do not reason about cron expressions: they
+// compute sample run times in both seasons of a fixed year, and compare the resulting dates.
 namespace tutti::http {
 
 namespace {
@@ -87,49 +82,6 @@ bool hour_repeats(const cron::schedule& times, const cron::zone& local) {
   return false;
 }
 
-/// Whether a delay below `bound_s` can move a run into the next period, which is a day or an hour
-/// of the zone.
-bool delay_crosses(const cron::schedule& times, std::int64_t bound_s, const cron::zone& zone,
-                   std::int64_t period_s) {
-  for (const auto season : {sample_year_s, sample_year_s + 182 * seconds_per_day}) {
-    // Looks at the last `bound_s` seconds of eight periods that have a run.
-    auto from_s = season;
-    for (int period = 0; period < 8; ++period) {
-      const auto run = times.next(from_s * 1000 - 1);
-      if (!run)
-        break;
-      from_s = *run / 1000 + period_s - cron::wall_time_at(zone, *run / 1000).local_s % period_s;
-      const auto last = times.next(std::max(*run - 1, (from_s - bound_s) * 1000));
-      if (last && *last < from_s * 1000)
-        return true;
-    }
-  }
-  return false;
-}
-
-/// The first of these dates that the delay of the trigger can change; empty if there is none.
-std::string date_moved_by_delay(const model::time_trigger& trigger,
-                                const std::vector<std::string>& names) {
-  auto plain = cron::trigger_of(trigger);
-  if (!plain.fuzzy_max_delay)
-    return {};
-  const auto bound_s = cron::delay_bound_s(*plain.fuzzy_max_delay);
-  // An interval without a start has no time of day to keep.
-  if (!bound_s || *bound_s == 0 || (plain.kind == cron::trigger_kind::interval && !plain.start_ms))
-    return {};
-  plain.fuzzy_max_delay.reset();
-  const auto times = cron::make_schedule(plain, {}, 0);
-  for (const auto& name : names) {
-    const auto& date = *params::find_default(params::system_defaults(), name);
-    const auto zone = cron::find_zone(
-      date.zone == trigger_zone_param ? trigger.timezone.value_or("") : std::string{date.zone});
-    if (times && zone
-        && delay_crosses(*times, *bound_s, *zone, date.hour_only ? 3600 : seconds_per_day))
-      return name;
-  }
-  return {};
-}
-
 /// The local time of the trigger's first run whose day is not that of UTC, within a year of runs.
 std::optional<cron::wall_time> run_on_other_utc_day(const cron::schedule& times,
                                                     const cron::zone& local) {
@@ -147,60 +99,7 @@ std::optional<cron::wall_time> run_on_other_utc_day(const cron::schedule& times,
   return std::nullopt;
 }
 
-/// Something in a definition that has the date in UTC, and how to get the local date instead.
-struct utc_date_use {
-  std::string subject;
-  std::string remedy;
-};
-
-std::optional<utc_date_use> find_utc_date_use(const model::workflow& definition,
-                                              const std::vector<std::string>& names_read) {
-  for (const auto& trigger :
-       definition.signal_triggers.value_or(std::vector<model::signal_trigger>{})) {
-    const auto* key = model::date_key_of(trigger);
-    if (!key || model::is_built_in_date_key(*key))
-      continue;
-    // A scheduled run replaces a fixed default with RUN_DATE. Python's default refers to RUN_DATE.
-    const auto* declared = definition.params ? definition.params->find(*key) : nullptr;
-    const auto json = declared ? model::json_text(*declared) : std::string{"{}"};
-    if (json_mentions(json, "RUN_DATE") || json_mentions(json, "RUN_DATE_ISO")
-        || (!(declared && declared->expression) && json.find('$') == std::string::npos))
-      return utc_date_use{"the key [" + *key + "] of start_on",
-                          "use TARGET_RUN_DATE as its default, or tutti.run_date() in Python"};
-  }
-  for (const auto& name : names_read)
-    if (name.starts_with("RUN_DATE"))
-      return utc_date_use{name, name == "RUN_DATE_MINUS_1" ? "use TARGET_RUN_DATE_MINUS_1"
-                                                           : "use TARGET_RUN_DATE"};
-  return std::nullopt;
-}
-
-// NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
-bool runs_strict_code(const model::step& step) {
-  return model::step_types::find_strict_code(step) != nullptr
-         || (step.steps && std::ranges::any_of(*step.steps, runs_strict_code));
-}
-
 } // namespace
-
-void add_jitter_hints(const model::workflow& definition, std::vector<std::string>& hints) {
-  const auto has_delay = [](const auto& trigger) { return trigger.fuzzy_max_delay.has_value(); };
-  if (!definition.time_triggers || std::ranges::none_of(*definition.time_triggers, has_delay))
-    return;
-  const auto& triggers = *definition.time_triggers;
-  auto names = dates_read_by(definition);
-  // Code in a bundle can read the date from its environment.
-  names.emplace_back("TARGET_RUN_DATE");
-  // Strict code passes all built-in params to the programs that it calls.
-  if (std::ranges::any_of(definition.steps, runs_strict_code))
-    names.insert(names.end(), {"RUN_DATE", "TARGET_RUN_HOUR"});
-  for (std::size_t i = 0; i < std::min(triggers.size(), dsl::hint_limit); ++i)
-    if (const auto name = date_moved_by_delay(triggers[i], names); !name.empty())
-      hints.push_back("workflow.timeTriggers[" + std::to_string(i) + "].fuzzy_max_delay can change "
-                      + name
-                      + ", because RUN_TS includes the delay; shorten the delay, schedule the run "
-                        "earlier, or use DATA_INTERVAL_END");
-}
 
 std::vector<std::string> utc_date_notes(const model::workflow& definition) {
   std::vector<std::string> notes;
@@ -211,8 +110,10 @@ std::vector<std::string> utc_date_notes(const model::workflow& definition) {
     return notes;
   const auto& triggers = *definition.time_triggers;
   const auto names = dates_read_by(definition);
-  const auto use = find_utc_date_use(definition, names);
-  for (std::size_t i = 0; use && i < std::min(triggers.size(), dsl::hint_limit); ++i) {
+  const auto used
+    = std::ranges::find_if(names, [](const auto& name) { return name.starts_with("RUN_DATE"); });
+  for (std::size_t i = 0; used != names.end() && i < std::min(triggers.size(), dsl::hint_limit);
+       ++i) {
     auto plain = cron::trigger_of(triggers[i]);
     plain.fuzzy_max_delay.reset();
     const auto times = cron::make_schedule(plain, {}, 0);
@@ -222,17 +123,17 @@ std::vector<std::string> utc_date_notes(const model::workflow& definition) {
       continue;
     const auto path = fmt::format("workflow.timeTriggers[{}]", i);
     // A difference that varies with the season has a hint that says more.
-    if (std::ranges::count(names, use->subject) > 0)
-      if (const auto seasonal = date_hints(triggers[i], {use->subject}); !seasonal.empty()) {
-        notes.push_back(path + seasonal.front());
-        continue;
-      }
+    if (const auto seasonal = date_hints(triggers[i], {*used}); !seasonal.empty()) {
+      notes.push_back(path + seasonal.front());
+      continue;
+    }
     const auto minute = run->local_s % seconds_per_day / 60;
     notes.push_back(
       fmt::format("{} runs at {:02}:{:02} in {}, where {} is one day {}, because it is "
-                  "a date in UTC; for the day of the schedule, {}",
-                  path, minute / 60, minute % 60, *triggers[i].timezone, use->subject,
-                  run->offset_s > 0 ? "behind" : "ahead", use->remedy));
+                  "a date in UTC; for the day of the schedule, use {}",
+                  path, minute / 60, minute % 60, *triggers[i].timezone, *used,
+                  run->offset_s > 0 ? "behind" : "ahead",
+                  *used == "RUN_DATE_MINUS_1" ? "TARGET_RUN_DATE_MINUS_1" : "TARGET_RUN_DATE"));
   }
   return notes;
 }

@@ -12,11 +12,8 @@ namespace tutti::http {
 std::vector<std::string> date_hints(const model::time_trigger& trigger,
                                     const std::vector<std::string>& names_read);
 
-/// Adds a hint for each trigger whose `fuzzy_max_delay` can change the date or hour of a run.
-void add_jitter_hints(const model::workflow& definition, std::vector<std::string>& hints);
-
-/// A note for each trigger with runs whose day is not that of UTC, if the workflow uses the date in
-/// UTC. The author may mean that date, so a note must not fail a strict validation.
+/// A note for each trigger with runs whose day is not that of UTC, if the workflow reads
+/// RUN_DATE. The author may mean that date, so a note must not fail a strict validation.
 std::vector<std::string> utc_date_notes(const model::workflow& definition);
 
 /// The built-in date params that a definition mentions and does not define itself.

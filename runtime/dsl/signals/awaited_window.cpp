@@ -14,8 +14,9 @@ result<awaited_range> awaited_days(const boost::json::value& written, const form
   const auto options = window.options.value_or(model::window_options{});
   if (window.unit != model::period_unit::day || !options.from || !options.to
       || options != model::window_options{.from = options.from, .to = options.to})
-    return bad_request("wait_for takes a complete range of days, such as "
-                       "{from: $RUN_DATE-6, to: $RUN_DATE}; move other windows to start_on");
+    return bad_request(
+      "wait_for takes a complete range of days, such as "
+      "{from: $TARGET_RUN_DATE-6, to: $TARGET_RUN_DATE}; move other windows to start_on");
   if (ctx.params.contains(window.key))
     return bad_request("$" + window.key + " is a param of this step; move it to the workflow");
   return awaited_range{.key = window.key, .from = *options.from, .to = *options.to};

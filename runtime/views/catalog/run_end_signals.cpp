@@ -113,8 +113,8 @@ std::string dropped_hour_text(survey::reader& read, const model::workflow& defin
     return {};
   return fmt::format(
     "workflow [{0}] runs more than once a day, but the key day drops the hour: each of its runs "
-    "repeats the whole day here. To follow each run, write {{\"{1}\": {{}}}}, and read its time "
-    "in a step's params with params.getFromSignal('{1}', 'run_ts')",
+    "repeats the whole day here. To follow each run, write {{\"{1}\": {{}}}}, which inherits its "
+    "RUN_TS",
     model::plain_name(parsed->workflow_id), model::plain_name(used.name));
 }
 

@@ -4,7 +4,7 @@
 
 namespace tutti::engine {
 
-/// Fails if the dates of a new run are outside the range of its calendar, whose holidays are then
+/// Fails if a new run depends on days outside the range of its calendar, whose holidays are
 /// unknown. @pre its params are evaluated
 status check_calendar_coverage(run_spec& spec, const model::workflow& definition, time_ms now);
 
