@@ -165,12 +165,12 @@ std::optional<std::vector<model::tag>> read_tags(const entry& item, const path& 
 }
 
 bool may_mean_months(std::string_view text) {
-  const auto count = digits_at(text, 0);
-  return count > 0 && trimmed(text.substr(count)) == "M";
+  return text.size() > 1 && text.ends_with('M')
+         && text.find_first_not_of("0123456789. ") == text.size() - 1;
 }
 
 std::string months_message(std::string_view text) {
-  return quoted(text) + " may mean months or minutes; write " + std::string{text.substr(0, digits_at(text, 0))}
+  return quoted(text) + " may mean months or minutes; write " + std::string{trimmed(text, " M")}
          + "min, or days such as 30d. A monthly schedule is a cron expression, such as \"@monthly\"";
 }
 

@@ -6,6 +6,7 @@
 #include "runtime/model/signals/table_names.hpp"
 #include "runtime/model/step_types/copy/copy.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/step_types/http/escaping_mark.hpp"
 #include "runtime/model/step_types/shell/fail_fast.hpp"
 #include "runtime/model/step_types/strict_code.hpp"
 #include "runtime/model/strict_params.hpp"
@@ -158,6 +159,7 @@ void add_step_push_defaults(std::vector<step>& steps, bool is_strict) {
 
 void add_push_defaults(workflow& definition, bool is_strict) {
   add_step_push_defaults(definition.steps, is_strict);
+  step_types::http::mark_escaping(definition.steps, definition.params, is_strict);
   if (is_strict && definition.params)
     mark_strict_validators(*definition.params);
   if (definition.signal_triggers)
@@ -169,6 +171,8 @@ void add_push_defaults(workflow& definition, bool is_strict) {
 }
 
 void add_push_defaults(job_template_definition& definition) {
+  if (definition.steps)
+    step_types::http::mark_escaping(*definition.steps, definition.params, true);
   // Maestro has no templates with jobs.
   if (definition.steps)
     add_step_push_defaults(*definition.steps, true);

@@ -43,7 +43,8 @@ bool is_code_param(std::string_view path) {
 
 /// Whether only the strict format gives a step or a param this field.
 bool is_strict_mark(std::string_view name) {
-  return name == model::step_types::strict_code_field || name == "strict_template"
+  return name == model::step_types::strict_code_field || name == "escape" || name == "encoded"
+         || name == "spelling" || name == "run_in_gap" || name == "strict_template"
          || name == "taken_only" || name == "strict_outputs" || name == "waits_for_past"
          || name == model::step_types::fail_fast_field;
 }

@@ -2,9 +2,11 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/cron/catchup.hpp"
+#include "runtime/dsl/jobs.hpp"
 #include "runtime/dsl/keys.hpp"
 #include "runtime/dsl/near_keys.hpp"
 #include "runtime/dsl/scalar.hpp"
+#include "runtime/dsl/strict/scalars.hpp"
 #include "runtime/dsl/strict/schema.hpp"
 #include "runtime/dsl/strict/settings.hpp"
 #include "runtime/model/durations.hpp"
@@ -69,6 +71,12 @@ bool allows(schema_part schema, node_kind kind) {
   return std::ranges::count(type->as_array(), kind, kind_of_type) > 0;
 }
 
+bool takes_integer(schema_part schema) {
+  const auto* type = schema.keywords->if_contains("type");
+  return schema.name == "time" || schema.name == "priority"
+         || (type != nullptr && (type->is_array() ? type->at(0) : *type) == "integer");
+}
+
 std::string allowed_kinds(schema_part schema) {
   constexpr std::pair<node_kind, std::string_view> names[] = {{node_kind::scalar, "a single value"},
                                                               {node_kind::list, "a list"},
@@ -109,6 +117,8 @@ public:
   void check(node& value, schema_part schema, place at, const path& where) {
     if (!allows(schema, value.kind))
       return out_.add(at, where, "found " + describe(value) + ", expected " + expected(schema));
+    if (is_ambiguous_octal(value) && takes_integer(schema))
+      return reject_octal(value, where, out_);
     if (schema.name == "time" || schema.name == "age" || schema.name == "catchup")
       return check_duration(value, schema.name, where);
     if (schema.name == "priority")
@@ -197,11 +207,8 @@ private:
     // As an age, `6m` may mean months too. Its reader says so.
     if (name == "age" && (value.text.ends_with('M') || value.text.ends_with('m')))
       return;
-    if (const auto count = value.text.substr(0, value.text.find_first_not_of("0123456789. "));
-        !count.empty() && value.text == count + "M")
-      return out_.add(value.at, where,
-                      quoted(value.text) + " could be minutes or months; write " + count
-                        + "min, a number of days such as 30d, or a cron schedule");
+    if (may_mean_months(value.text))
+      return out_.add(value.at, where, months_message(value.text));
     const auto ms = model::whole_duration_ms(value.text);
     const auto is_bare_number = value.text.find_first_not_of("0123456789. ") == std::string::npos
                                 || resolve(value).kind == scalar_kind::integer;
@@ -218,7 +225,6 @@ private:
     } else if (ms && name == "age" && *ms == 0) {
       value.text = "0s"; // An age cannot be stored in milliseconds.
     } else if (ms) {
-      hint_at_spelling(value, where, out_);
       value.text = model::duration_words(model::whole_duration_ms(plain_text(value)).value_or(*ms));
     } else if (name == "catchup" && !cron::parse_catchup(value.text)) {
       out_.add(value.at, where,

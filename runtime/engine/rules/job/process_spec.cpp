@@ -17,6 +17,7 @@
 #include "runtime/model/step_types/settings.hpp"
 #include "runtime/model/step_types/strict_code.hpp"
 #include "runtime/params/coerce.hpp"
+#include "runtime/params/spelling.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/interval_dates.hpp"
 
@@ -369,7 +370,7 @@ struct builder {
         all[name] = model::to_json(*p.evaluated_result);
       if (!is_env_name(name) || (hidden_by && result_of(*hidden_by, name)))
         continue;
-      auto text = deferred ? std::string{} : params::to_text(*p.evaluated_result);
+      auto text = deferred ? std::string{} : params::spelled_text(p);
       if (!deferred && budget.take(name, text))
         job.env.set(name, std::move(text));
       else
