@@ -199,7 +199,8 @@ std::vector<key_record> producer_keys::candidates(producer& from, const referenc
   if (start.run_params.empty() || !events_.spend())
     return {};
   if (std::ranges::all_of(from.key_params, is_known)) {
-    align_run_date(start, from.definition, days ? days->first * 86'400'000 : 0);
+    align_run_date(start, from.definition,
+                   days ? run_ts_of_key_day(days->first, from.definition) : 0);
     const auto key = from.rule.key_of(start, false, 0);
     auto record = key ? read_.row<key_record>(workflow_entity(id),
                                               rows::of_key(id, key_row::record, key->key.id()))

@@ -2,7 +2,7 @@
 
 #include "runtime/access/run_params.hpp"
 #include "runtime/cron/wall_time.hpp"
-#include "runtime/engine/state/run_context.hpp"
+#include "runtime/engine/state/run_date.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/signals/input_mapping.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
@@ -35,12 +35,47 @@ model::param key_param(const model::signal_value& value) {
   return param;
 }
 
-/// As in a backfill: the first moment at which both UTC and the workflow's zone have that date.
-time_ms start_of_key_day(std::int64_t day, const model::workflow& definition) {
+cron::zone zone_or_utc(const std::string& name) {
+  const auto zone = cron::find_zone(name);
+  return zone ? *zone : cron::zone{};
+}
+
+time_ms start_of_date(std::int64_t day, const cron::zone& zone) {
   const auto midnight = day * key_day_s;
-  const auto& name = first_timezone_of(definition);
-  const auto zone = cron::find_zone(name.empty() ? "UTC" : name);
-  return std::max(midnight, zone ? cron::find_wall_time(*zone, midnight, 0).epoch_s() : 0) * 1000;
+  return std::max(midnight, cron::find_wall_time(zone, midnight, 0).epoch_s()) * 1000;
+}
+
+/// The time zone of a start whose params are not evaluated yet.
+cron::zone zone_of_start(const run_spec& spec, const model::workflow& definition) {
+  constexpr std::string_view name = "WORKFLOW_CRON_TIMEZONE";
+  const auto* param = spec.run_params.find(name);
+  const auto own = literal_key(param || !definition.params ? param : definition.params->find(name));
+  return zone_or_utc(own.empty() ? default_timezone_of(spec, definition) : own);
+}
+
+std::int64_t day_of_time(const cron::zone& zone, time_ms time) {
+  const auto epoch_s = std::clamp<std::int64_t>(time / 1000, -key_day_s, cron::end_of_time_s);
+  return cron::wall_time_at(zone, epoch_s).local_s / key_day_s;
+}
+
+/// Gives the start the date of the run that has sent its events. A workflow without a schedule has
+/// no time zone of its own, and takes that too. The date is inherited like that of a child and is
+/// not requested, so it does not become part of the start's key.
+void take_date_from_producer(run_spec& spec, const model::workflow& definition) {
+  // In Airflow, a run that assets have triggered has the time at which it starts.
+  const auto is_dag = definition.params && definition.params->contains("airflow_dag");
+  if (!spec.signals || !spec.signals->date || spec.signals->date->day == 0 || is_dag)
+    return;
+  const auto& date = *spec.signals->date;
+  // The rerun of a key repeats the inherited time as a param, and needs the zone again.
+  if (const auto* requested = spec.run_params.find("RUN_TS");
+      requested && literal_key(requested) != std::to_string(date.run_ts))
+    return;
+  if (!definition.time_triggers || definition.time_triggers->empty())
+    spec.first_timezone = date.timezone;
+  const auto zone = zone_of_start(spec, definition);
+  spec.run_ts = day_of_time(zone, date.run_ts) == date.day ? date.run_ts
+                                                           : start_of_date(date.day, zone);
 }
 
 /// The day of `2026-01-05T00:00:00`, with any offset. Databases and data frames write days so.
@@ -69,26 +104,31 @@ void take_date_from_key(run_spec& spec, const model::workflow& definition, const
   }
   if (!spec.run_params.contains("RUN_TS"))
     spec.run_params.set("RUN_TS",
-                        model::make_param(model::value{start_of_key_day(*day, definition)}));
+                        model::make_param(model::value{run_ts_of_key_day(*day, definition)}));
 }
 
 /// Sets a key param to the period of the run's date. An undeclared param is always set. A declared
 /// one is set only if the start has a date and the default is fixed, since a default such as
-/// `$RUN_DATE` follows the date by itself.
+/// `$TARGET_RUN_DATE` follows the date by itself.
 void take_key_from_date(run_spec& spec, const model::workflow& definition, const std::string& key,
                         model::period_unit period, time_ms now) {
   const auto* declared = definition.params ? definition.params->find(key) : nullptr;
   const auto* run_ts = spec.run_params.find("RUN_TS");
   const auto* time = run_ts && run_ts->literal ? run_ts->literal->as<std::int64_t>() : nullptr;
+  if (!time && spec.run_ts != 0)
+    time = &spec.run_ts;
   const auto has_fixed_default = declared && declared->literal
                                  && declared->mode < model::param_mode::immutable
                                  && literal_key(declared).find('$') == std::string::npos;
-  const auto date = model::day_of_key(literal_key(spec.run_params.find("RUN_DATE")));
+  auto date = model::day_of_key(literal_key(spec.run_params.find("TARGET_RUN_DATE")));
+  if (!date)
+    date = model::day_of_key(literal_key(spec.run_params.find("RUN_DATE")));
   if (declared && !((time || date) && has_fixed_default))
     return;
   // Days since 1970; the end of the year 2199.
   constexpr std::int64_t last_day = 84'000;
-  const auto day = time ? *time / 1000 / key_day_s : date.value_or(now / 1000 / key_day_s);
+  const auto day = date && !time ? *date
+                                 : day_of_time(zone_of_start(spec, definition), time ? *time : now);
   if (day >= 0 && day <= last_day)
     spec.run_params.set(key, model::make_param(period == model::period_unit::day
                                                  ? format_date_key(day, declared, {})
@@ -222,6 +262,10 @@ std::optional<std::string> ignored_event_params_warning(const model::workflow& d
     fmt::join(names, ", "), *names.begin());
 }
 
+time_ms run_ts_of_key_day(std::int64_t day, const model::workflow& definition) {
+  return start_of_date(day, zone_or_utc(first_timezone_of(definition)));
+}
+
 void align_run_date(run_spec& spec, const model::workflow& definition, time_ms now) {
   if (spec.is_child || !definition.signal_triggers)
     return;
@@ -232,6 +276,8 @@ void align_run_date(run_spec& spec, const model::workflow& definition, time_ms n
   for (const auto& key : keys)
     if (spec.run_params.contains(key))
       take_date_from_key(spec, definition, key);
+  if (keys.empty() || !spec.run_params.contains("RUN_TS"))
+    take_date_from_producer(spec, definition);
   for (const auto& key : keys)
     if (!spec.run_params.contains(key) && !model::is_built_in_date_key(key))
       take_key_from_date(spec, definition, key, model::period_unit::day, now);

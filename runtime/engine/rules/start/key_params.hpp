@@ -40,8 +40,13 @@ std::string literal_key(const model::param* param);
 model::value format_date_key(std::int64_t day, const model::param* declared,
                              const std::string& supplied);
 
+/// The RUN_TS of a run for that day: the first moment at which both UTC and the workflow's zone
+/// have that date, as in a backfill.
+time_ms run_ts_of_key_day(std::int64_t day, const model::workflow& definition);
+
 /// Keeps `RUN_TS` and the date key of `start_on` in agreement: a start that sets one of them gets
-/// the other. So a signal, a backfill and a manual start produce the same run for a date.
+/// the other. So a signal, a backfill and a manual start produce the same run for a date. A start
+/// that sets neither gets the date of the run that has sent its events.
 void align_run_date(run_spec& spec, const model::workflow& definition, time_ms now);
 
 } // namespace tutti::engine
