@@ -2,7 +2,6 @@
 
 import contextlib
 import dataclasses
-import json
 import re
 import time
 from collections.abc import Callable
@@ -48,13 +47,6 @@ def has_rows(run):
     return attempt_of(run)["params"]["rows"]["evaluated_result"] == 17
 
 
-def warns_of_file(run):
-    return re.search(
-        "output_lost.*model.bin",
-        json.dumps(run.succeeded().node.get(f"{run.path}/progress").get("warnings")),
-    )
-
-
 ENDINGS = {
     "restart": Ending(WAIT, "SUCCEEDED", interrupt=restart_after(40)),
     "timeout": Ending(WAIT, "TIMED_OUT", "(?i)timeout|timed out", keys={"timeout": "30s"}),
@@ -85,7 +77,10 @@ ENDINGS = {
         keys={"output_files": ["model.bin"]},
     ),
     "missing_file": Ending(
-        "true", "SUCCEEDED", keys={"output_files": ["*.png", "model.bin"]}, has_result=warns_of_file
+        "true",
+        "USER_FAILED",
+        r"did not write the output file \[model.bin\]",
+        keys={"output_files": ["*.png", "model.bin"]},
     ),
 }
 

@@ -1,4 +1,4 @@
-"""Processes that outlive the command of a step are killed with a note, or awaited."""
+"""Processes that outlive the command of a step are awaited, or killed."""
 
 import pytest
 from harness import Node, eventually
@@ -36,6 +36,20 @@ def test_the_log_says_if_processes_were_killed(node, script, is_noted):
     step = Step(node, script)
     assert step.status == "SUCCEEDED"
     assert ("killed the background processes" in notes(step)) == is_noted
+
+
+@pytest.mark.parametrize(
+    ("work", "timeout", "error"),
+    [
+        ("sleep 0.2; echo done", 60, ""),
+        ("sleep 0.2; false", 60, "a background process failed"),
+        ("tail -f /dev/null", 0, "was still running in the background"),
+    ],
+)
+def test_background_work_finishes_or_fails_its_step(node, work, timeout, error):
+    step = Step(node, f"({work}) &", env={"TUTTI_BACKGROUND_TIMEOUT": timeout})
+    assert (step.status == "SUCCEEDED", error in step.end) == (not error, True)
+    assert step.log() == ("" if error else "done\n")
 
 
 @pytest.mark.parametrize(("script", "code"), [("exit 0", 0), ("exit 3", 3), ("kill -TERM 0", 0)])

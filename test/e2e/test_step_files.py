@@ -170,10 +170,11 @@ def test_a_restart_reads_the_files_of_kept_and_repeated_work_below_a_step(node, 
         assert run.succeeded().log() == expected, restarted
 
 
-def test_a_missing_output_fails_its_step_only_if_another_step_reads_it(node):
+def test_a_missing_output_fails_its_step(node):
     forgetful = job("true", "extract", output_files=["out.csv"])
     assert Run(node, forgetful, READ).failure("extract")[0] == "missing_output_file"
-    assert "[out.csv]" in Run(node, forgetful).succeeded().timeline("extract")
+    assert Run(node, forgetful).failure("extract")[0] == "missing_output_file"
+    Run(node, job("true", output_files=["*.csv"])).succeeded()
     failed = job(
         "echo half > out.csv; false",
         "extract",
@@ -205,10 +206,11 @@ def test_outputs_that_cannot_be_stored_fail_their_step(node, script):
     assert not unread.files()
 
 
-def test_too_many_entries_among_the_attachments_cause_a_warning(node):
-    run = Run(node, job('cd "$TUTTI_ATTACHMENTS"; touch $(seq 1001)')).succeeded()
-    assert "more than 1000 entries" in run.timeline()
-    assert not run.files()
+@pytest.mark.parametrize(("count", "cause"), [(51, "at most 50"), (1001, "more than 1000 entries")])
+def test_too_many_attachments_fail_their_step(node, count, cause):
+    run = Run(node, job(f'cd "$TUTTI_ATTACHMENTS"; touch $(seq {count})'))
+    assert run.failure()[0] == "invalid_files"
+    assert cause in run.timeline()
 
 
 @pytest.mark.parametrize(
@@ -296,7 +298,8 @@ def test_attachments_are_kept_after_a_failure_masked_and_never_served_as_pages(n
 def test_the_names_of_attachments_are_masked(node):
     set_secret(node, "name-key", "hunter2-hunter2")
     script = """cd "$TUTTI_ATTACHMENTS"; echo "a $KEY" > "$KEY.md"; echo b > '***.md'; echo c > "$KEY.png"; mkdir "dir-$KEY" """
-    run = Run(node, job(script, secrets={"KEY": {"secret": "name-key"}})).succeeded()
+    run = Run(node, job(script, secrets={"KEY": {"secret": "name-key"}}))
+    assert run.failure()[0] == "invalid_files"
     assert sorted(run.files()) == ["a/***.md", "a/***.png", "a/2-***.md"]
     assert run.download("a/2-***.md").body == b"a ***\n"
     assert "hunter2" not in run.timeline()

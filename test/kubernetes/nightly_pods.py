@@ -478,14 +478,14 @@ def test_a_plain_pod_keeps_an_output_from_a_rotated_log_and_stores_its_log(
     assert run.log().split() == [line.split()[-1] for line in newest.read_text().splitlines()]
 
 
-def test_a_plain_pod_warns_only_if_its_log_is_rotated_while_no_node_follows_it(
+def test_a_plain_pod_fails_only_if_its_log_is_rotated_while_no_node_follows_it(
     start_node, space, template, shared
 ):
     node = start_node(*space.options, *template, "--shards", 1)
     (shared / "output").write_text(OUTPUT)
     wait = "touch /shared/`hostname`.up; until [ -e /shared/down ]; do sleep 0.5; done"
     scripts = (
-        f"echo begun; sleep 10; {wait}; cat /shared/output; yes {'x' * 999} | head -n 11000",
+        f"echo begun; sleep 10; {wait}; cat /shared/output; yes {'x' * 999} | head -n 11000 || true",
         f"sleep 4; echo begun; sleep 15; {wait}",
     )
     end = "; until [ -e /shared/continue ]; do sleep 0.5; done; echo done"
@@ -514,6 +514,6 @@ def test_a_plain_pod_warns_only_if_its_log_is_rotated_while_no_node_follows_it(
     )
     runs[0].node = runs[1].node = node = start_node(*node.options, folder=node.folder)
     (shared / "continue").touch()
-    rotated, whole = (node.get(f"{run.succeeded().path}/progress").get("warnings") for run in runs)
-    assert "no longer serves the start" in str(rotated)
-    assert not whole
+    assert runs[0].wait() == "FAILED"
+    assert "no longer serves the start" in runs[0].timeline()
+    runs[1].succeeded()

@@ -29,7 +29,7 @@ def shell(
     """Describes a shell step. Call the result in a workflow; the arguments of that call become environment variables.
 
     Args:
-        script: The script. It runs in `bash -euo pipefail`, unless it starts with `#!`. `$` needs no escaping. It reports outputs by writing JSON to the file $TUTTI_OUTPUT.
+        script: The script. Without `#!`, it runs in `bash -euo pipefail`. `$` needs no escaping. It writes outputs as JSON to $TUTTI_OUTPUT.
         outputs: A dataclass, NamedTuple or TypedDict whose fields are the step's outputs. Default: the call returns None.
         bundle: Start in a copy of the project. Default: in an empty directory. Both get the files of earlier Python steps.
         options: Those of `tutti.step`, such as `retries` and `timeout`.
