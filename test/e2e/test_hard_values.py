@@ -8,7 +8,7 @@ from role_harness import MANUAL
 
 TYPED = {row["name"]: {"type": row["type"], "literal": VALUES[row["name"]]} for row in ROWS}
 UNTYPED = {name: {"literal": value} for name, value in VALUES.items()}
-OPTIONS = [f"--literal={name}={text}" for name, text in TEXTS.items()]
+OPTIONS = [f"--param={name}={text}" for name, text in TEXTS.items()]
 
 
 def start(node, name, params=None):
@@ -63,12 +63,26 @@ def test_a_definition_passes_literals_to_a_subworkflow(node):
     assert_same(received(node.get, "child"))
 
 
+def test_only_maestros_routes_accept_an_unknown_param(node):
+    node.ok("POST", "/workflows", definition("typo"))
+    start(node, "typo", {"pasword": {"literal": "x"}})
+    received(node.get, "typo")
+    for command in (
+        ("run", "typo"),
+        ("run", "typo", "--at", "2h"),
+        ("restart", "typo", 1, "--from-beginning"),
+        ("restart", "typo", 1, "echo"),
+        ("backfill", "typo", "--from", "2026-01-05", "--to", "2026-01-05", "--daily"),
+    ):
+        assert "did you mean 'password'" in node.tutti(*command, "-p", "passwort=x", code=4).stderr
+
+
 def test_the_cli_starts_restarts_backfills_and_shows(node):
     node.ok("POST", "/workflows", definition("cli"))
-    assert "use --literal" in node.tutti("run", "cli", "-p", "password=$$ $owner").stderr
-    assert received(node.get, "cli")["password"] == "$ ana"
+    node.tutti("run", "cli", "--literal", "password=$$ $owner")
+    assert received(node.get, "cli")["password"] == "$$ $owner"
     node.tutti("restart", "cli", 1, "--from-beginning", *OPTIONS)
-    assert "use --literal" not in node.tutti("run", "cli", *OPTIONS).stderr
+    node.tutti("run", "cli", *OPTIONS)
     node.tutti("backfill", "cli", "--from", "2026-01-05", "--to", "2026-01-05", "--daily", *OPTIONS)
     for instance, run in ((1, 2), (2, 1), (3, 1)):
         assert_same(received(node.get, "cli", instance, run))

@@ -94,13 +94,6 @@ def test_params_that_no_step_would_get_are_rejected(node):
     )
 
 
-def test_a_restart_warns_of_a_misspelled_param(node):
-    node.run(workflow("typo", "job: {id: a, type: noop}", "params: {table: orders},"))
-    assert (
-        "no param 'tabel'" in restart(node, "typo", "--from-beginning", "-p", "tabel=users").stderr
-    )
-
-
 def test_a_restart_of_iterations_prints_its_warnings(node):
     loop = "foreach: {id: l, loop_params: {i: [0, 1]}, jobs: [job: {id: a, type: shell, script: test $i -lt LIMIT, retry: {errors: 0}}]}"
     node.run(workflow("edited", loop.replace("LIMIT", "1")), code=1)

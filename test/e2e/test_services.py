@@ -484,15 +484,11 @@ def test_a_certificate_is_renewed_and_one_that_was_not_expires(node, connect, sh
             connect([node], token, folder / "old.pem")
 
 
-def test_a_start_warns_of_a_misspelled_param_and_an_error_has_its_reason(service):
+def test_a_start_rejects_a_misspelled_param_and_an_error_has_its_reason(service):
     service.ask("push", definition=definition("spelled", more="customer: ana,"))
     assert "warnings" not in service.ask("start", workflow_id="spelled", params={"customer": "bo"})
-    for repeated in (False, True):
-        run = service.ask("start", workflow_id="spelled", params={"custmer": "bo"}, request_id="a")
-        assert run["repeated"] == repeated
-        assert run["warnings"] == [
-            "the workflow has no param 'custmer', so it is added as a new one; did you mean 'customer'?"
-        ]
+    with pytest.raises(Refused, match="no param 'custmer'; did you mean 'customer'"):
+        service.ask("start", workflow_id="spelled", params={"custmer": "bo"})
     with pytest.raises(Refused, match=r"not_found: .*absent") as raised:
         service.ask("start", workflow_id="absent", params={"custmer": "bo"})
     assert raised.value.reason == "workflow_not_found"

@@ -329,7 +329,7 @@ def test_a_loop_walks_over_a_reference_without_braces(node):
     [
         ("day<long>: 010", 0, "read as 8"),
         ("days<array<long>>: [1, 010]", 0, "read as 8"),
-        ("schedule: [{every: 6M}]", 0, "read as minutes"),
+        ("schedule: [{every: 6M}]", 4, "months or minutes"),
         ("on_failure: {job: {type: noop}, timeout: 5s}", 4, "next to job"),
     ],
 )
@@ -348,21 +348,9 @@ def test_a_param_that_is_read_and_only_resembles_a_key_stays_a_param(node, name,
     assert printed(node, "resembles") == value
 
 
-def test_a_given_param_that_would_change_nothing_gets_a_hint(node):
-    done = node.run(workflow("unused", "year: 2020") + "        rate: 1\n", "-p", "rate=2")
-    assert "step 'a' keeps its own value of rate" in done.stderr
-    done = node.tutti(
-        "backfill",
-        "unused",
-        "--from",
-        "2020-01-01",
-        "--to",
-        "2020-01-01",
-        "--dry-run",
-        "-p",
-        "yaer=1",
-    )
-    assert "no param 'yaer'" in done.stderr
+def test_a_given_param_that_would_change_nothing_is_rejected(node):
+    node.push(workflow("unused", "year: 2020") + "        rate: 1\n")
+    assert "a step has its own value" in node.tutti("run", "unused", "-p", "rate=2", code=4).stderr
 
 
 def test_filters_take_the_times_that_yaml_takes(node):

@@ -258,22 +258,13 @@ def test_released_schedule_options(node, options, triggers, due):
 
 
 @pytest.mark.parametrize(
-    ("age", "stored", "warning_count"),
-    [
-        (dt.timedelta(days=200), "200d", 0),
-        ("200d", "200d", 0),
-        (200 * 86400, "200d", 1),
-        ("30", "30s", 1),
-        ("forever", "forever", 0),
-        (0, "0s", 0),
-    ],
+    ("age", "stored"),
+    [(dt.timedelta(days=200), "200d"), ("200d", "200d"), ("forever", "forever"), (0, "0s")],
 )
-def test_released_retention(node, recwarn, age, stored, warning_count):
+def test_a_retention_age_needs_a_unit(node, age, stored):
+    with pytest.raises(DefinitionError, match="write '7d' for days"):
+        node.push(workflow("retained", retention={"max_age": 7}))
     node.push(workflow("retained", retention={"max_age": age, "max_runs": 50}))
-    assert (
-        len({str(found.message) for found in recwarn if "has no unit" in str(found.message)})
-        == warning_count
-    )
     retention = node.get("/workflows/retained/versions/active")["properties_snapshot"]["retention"]
     assert retention == {"max_age": stored, "max_runs": 50}
 

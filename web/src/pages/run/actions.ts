@@ -43,11 +43,12 @@ export function restartAction(
       'step' in target
         ? request('POST', `${latestStepPath(target.run, target.step.step_id)}/actions/restart`, {
             ...options,
-            query: { ...options.query, any_state: true },
+            query: { ...options.query, any_state: true, validate: true },
             body: { ...restart, restart_policy, step_run_params: params },
           })
         : request('POST', `${instancePath(target.run)}/actions/restart`, {
             ...options,
+            query: { ...options.query, validate: true },
             body: { ...restart, restart_policy, run_params: params },
           }),
     done() {

@@ -63,9 +63,13 @@ export function StartForm({
     'run',
     id,
     ...Object.entries(values).flatMap(([name, { value, literal }]) => [
-      literal ? '--literal' : '-p',
+      '-p',
       `${name}=${valueText(literal ?? value)}`,
     ]),
+  );
+  // The CLI passes every value as it is.
+  const hasReferences = Object.values(values).some(
+    ({ value }) => value !== undefined && valueText(value).includes('$'),
   );
   const denial = useDenial(['run', `workflow:${id}`]);
   const note = denial ?? (!startTime.text && outlook(overview));
@@ -126,7 +130,7 @@ export function StartForm({
         <div className="row">
           <button
             className="btn primary grow"
-            title={time.text || startTime.text ? undefined : command}
+            title={time.text || startTime.text || hasReferences ? undefined : command}
             disabled={!!denial}
           >
             {startTime.text ? 'Start later' : 'Start'}

@@ -58,7 +58,11 @@ export function useStart(
   });
   const start = async () => {
     const run = await request('POST', `${versionPath(id, 'default')}/actions/start`, {
-      query: { existing_ids: true, expected_version: metadata.workflow_version_id },
+      query: {
+        existing_ids: true,
+        validate: true,
+        expected_version: metadata.workflow_version_id,
+      },
       body: { ...(await readBody()), request_id: draft.requestId },
     });
     // The answer to a second click must not fetch the user back.
@@ -69,7 +73,7 @@ export function useStart(
     const instant = chosenInstant(startTime);
     if (instant === undefined) throw new Error(missingTimeText(startTime));
     await request('POST', `${versionPath(id, 'default')}/actions/start-later`, {
-      query: { start_time: String(instant) },
+      query: { start_time: String(instant), validate: true },
       body: { ...(await readBody()), request_id: draft.requestId },
     });
     if (form.current) navigate(workflowHref(id));

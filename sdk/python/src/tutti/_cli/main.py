@@ -61,7 +61,7 @@ def _run(parser: ArgumentParser) -> None:
         action="append",
         default=[],
         metavar="NAME=VALUE",
-        help="as -p, but $ and quotes have no special meaning",
+        help="as -p, but an undeclared param is always a string",
     )
     parser.add_argument(
         "--file",

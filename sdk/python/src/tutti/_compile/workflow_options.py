@@ -16,7 +16,6 @@ from __future__ import annotations
 import datetime as dt
 import inspect
 import math
-import warnings
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -29,7 +28,7 @@ from tutti._compile.start_on import key_arguments, start_on_triggers
 from tutti._compile.step_options import duration_json, tag_list, without_none
 from tutti._values.params import argument_params, param_name
 from tutti._values.schema import Schema
-from tutti.errors import DefinitionWarning, EncodingError
+from tutti.errors import EncodingError
 
 DEFAULT_CONCURRENCY = 20
 _INITIATOR = "params.getFromInstance('INITIATOR_TYPE')"
@@ -83,16 +82,12 @@ _PROPERTIES: dict[str, Callable[[Any], Any]] = {
 
 
 def _age_json(name: str, age: Any) -> Any:
-    """Returns a retention age with a unit, which the server requires. A number means seconds, as in
-    all other durations.
-    """
+    """Returns a retention age with a unit. A bare 7 could mean days, and would delete runs early."""
     if isinstance(age, dt.timedelta):
         age = duration_json(age)
-    elif str(age).strip().isdigit() and int(age) != 0:
-        warnings.warn(
-            f"the retention {name} {age} has no unit and means {age} seconds; write '{age}d' for days",
-            DefinitionWarning,
-            stacklevel=2,
+    elif str(age).strip().replace(".", "", 1).isdigit() and float(age) != 0:
+        raise ValueError(
+            f"the retention {name} {age} has no unit; write '{age}d' for days, or use a timedelta"
         )
     return f"{int(age)}s" if str(age).strip().isdigit() else age
 

@@ -44,20 +44,28 @@ def _converted(text: Any, param_type: str) -> Any:
     raise ValueError(text)
 
 
+def _declared_param(text: str, declared_type: str) -> dict[str, Any]:
+    """Raises ValueError if the text does not fit the type."""
+    if declared_type == "MAP":
+        return setting_param(json.loads(text), as_literal)
+    value = _converted(text, declared_type)
+    param = as_literal({"type": declared_type, "value": value})
+    # So that 3.10 and 007 reach a script as they are typed.
+    is_respelled = declared_type in ("LONG", "DOUBLE") and str(value) != text
+    return param | {"spelling": text} if is_respelled else param
+
+
 def text_param(text: str, declared_type: str) -> dict[str, Any]:
     """A value that does not fit gets the type that it looks like, and the server decides. 007 and 3.10 look like strings."""
-    if isinstance(text, ParamLiteral):
-        with contextlib.suppress(ValueError):
-            if declared_type == "MAP":
-                return setting_param(json.loads(text), as_literal)
-            return as_literal({"type": declared_type, "value": _converted(text, declared_type)})
-        return as_literal({"type": "STRING", "value": text})
+    with contextlib.suppress(ValueError):
+        return _declared_param(text, declared_type)
     try:
         value = json.loads(text, parse_constant=lambda _: None)
     except ValueError:
         value = None
-    text = value if isinstance(value, str) else text
-    with contextlib.suppress(ValueError):
-        return {"type": declared_type, "value": _converted(text, declared_type)}
-    is_typed = isinstance(value, (list, dict)) or (value is not None and json.dumps(value) == text)
-    return setting_param(value) if is_typed else {"type": "STRING", "value": text}
+    is_typed = isinstance(value, (str, list, dict)) or (
+        value is not None and json.dumps(value) == text
+    )
+    return setting_param(
+        value if is_typed and not isinstance(text, ParamLiteral) else str(text), as_literal
+    )

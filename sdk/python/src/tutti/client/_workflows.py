@@ -119,11 +119,6 @@ def run_params(
     for argument, value in params.items():
         name = param_name(argument) if param_name(argument) in {*schemas, *declared} else argument
         declared_type = declared.get(name, {}).get("type")
-        if isinstance(value, ParamText) and not declared_type and name != "RUN_TS":
-            print(
-                f"tutti: warning: the workflow has no param {name!r}, so it is added as a new one",
-                file=sys.stderr,
-            )
         if isinstance(value, (ParamText, ParamFile)):
             text = (
                 (yield from upload_file(api, workflow_id, value))
