@@ -485,7 +485,7 @@ def test_a_plain_pod_fails_only_if_its_log_is_rotated_while_no_node_follows_it(
     (shared / "output").write_text(OUTPUT)
     wait = "touch /shared/`hostname`.up; until [ -e /shared/down ]; do sleep 0.5; done"
     scripts = (
-        f"echo begun; sleep 10; {wait}; cat /shared/output; yes {'x' * 999} | head -n 11000 || true",
+        f"echo begun; sleep 10; {wait}; cat /shared/output; yes {'x' * 999} | head -n 11000",
         f"sleep 4; echo begun; sleep 15; {wait}",
     )
     end = "; until [ -e /shared/continue ]; do sleep 0.5; done; echo done"

@@ -238,6 +238,17 @@ status prepare_strict_pod(const step_memory& mem, model::kubernetes_command& pod
   return unit{};
 }
 
+/// Replaces the `entrypoint` with a command that runs it in the default shell.
+void use_strict_pod_shell(model::kubernetes_command& pod) {
+  pod.command.emplace();
+  for (const auto& argument : strict_pod_shell())
+    pod.command->push_back(escape_for_kubelet(argument));
+  pod.command->push_back(*std::exchange(pod.entrypoint, std::nullopt));
+  pod.args.reset();
+  for (const auto& [name, value] : strict_shell_variables())
+    pod.env->set(name, escape_for_kubelet(value));
+}
+
 /// Puts the command of a process type into the container. Returns its working directory.
 result<std::string> use_type_command(const step_memory& mem, model::kubernetes_command& pod) {
   const auto* type = model::step_types::find(mem.definition().type);
@@ -282,11 +293,8 @@ result<run_pod> make_pod(const step_memory& mem, const std::optional<account>& u
       return ok.error();
   if (const auto& script = mem.state.pod->script; !script.empty())
     command->entrypoint = escape_for_kubelet(script);
-  if (command->entrypoint && !command->entrypoint->empty() && has_fail_fast_code(mem)) {
-    command->command = strict_pod_shell();
-    command->command->push_back(*std::exchange(command->entrypoint, std::nullopt));
-    command->args.reset();
-  }
+  if (command->entrypoint && !command->entrypoint->empty() && has_fail_fast_code(mem))
+    use_strict_pod_shell(*command);
   const auto working_dir = use_type_command(mem, *command);
   if (!working_dir)
     return working_dir.error();

@@ -119,12 +119,11 @@ constexpr std::string_view bash_error_code = R"sh(tutti_on_error() {
 trap '{ tutti_on_error $? $LINENO "$BASH_COMMAND" "${PIPESTATUS[@]}"; [[ -z $tutti_resume ]] || trap "$tutti_resume" DEBUG; } 3>&2 2> /dev/null' ERR
 set -Eo pipefail)sh";
 
-/// Without traps, the shell replaces itself with a single command, which then gets the SIGTERM that
-/// process 1 of a pod would ignore. The kubelet leaves this code as it is.
-constexpr std::string_view pod_shell_code = R"sh(export TUTTI_EXTERNAL_ID="${TUTTI_EXTERNAL_ID-}"
-command -v bash > /dev/null && exec bash -euo pipefail -c "$0"
-(set -o pipefail) 2> /dev/null && exec /bin/sh -euo pipefail -c "$0"
-exec /bin/sh -eu -c "$0")sh";
+/// Kubernetes sends SIGTERM only to process 1, so that process passes it on within its container.
+constexpr std::string_view pod_shell_code = R"sh([ $$ = 1 ] || eval "$TUTTI_SHELL_START"
+trap 'kill -s TERM -- -1; while kill -s 0 -- -1; do sleep 1; done 2> /dev/null; exit 143' TERM
+eval "$TUTTI_SHELL_START" &
+wait $!)sh";
 
 bool has_interpreter_line(std::string_view script) {
   return script.starts_with("#!") || script.starts_with("\xEF\xBB\xBF#!");
@@ -152,15 +151,22 @@ void use_strict_shell(launch_job& job, bool is_command_string) {
     job.interpreter = R"(/bin/sh -c 'eval "$TUTTI_SHELL_START"')";
   else
     return;
-  job.env.set("TUTTI_SHELL_START", std::string{shell_start_code});
-  job.env.set("TUTTI_SHELL_BASH", std::string{bash_kill_code}
-                                    .append(bash_wait_code)
-                                    .append(bash_broken_pipe_code)
-                                    .append(bash_error_code));
+  for (const auto& [name, value] : strict_shell_variables())
+    job.env.set(name, value);
 }
 
 std::vector<std::string> strict_pod_shell() {
-  return {"/bin/sh", "-c", std::string{pod_shell_code}};
+  return {"/bin/sh", "-c", std::string{pod_shell_code}, "sh"};
+}
+
+model::string_map strict_shell_variables() {
+  model::string_map variables;
+  variables.set("TUTTI_SHELL_START", std::string{shell_start_code});
+  variables.set("TUTTI_SHELL_BASH", std::string{bash_kill_code}
+                                      .append(bash_wait_code)
+                                      .append(bash_broken_pipe_code)
+                                      .append(bash_error_code));
+  return variables;
 }
 
 } // namespace tutti::engine

@@ -22,4 +22,7 @@ void use_strict_shell(launch_job& job, bool is_command_string);
 /// The command of a plain pod, without the code, which is its last argument.
 std::vector<std::string> strict_pod_shell();
 
+/// What that command, and that of `use_strict_shell`, needs in its environment.
+model::string_map strict_shell_variables();
+
 } // namespace tutti::engine
