@@ -8,7 +8,6 @@ namespace tutti::warning_reason {
 inline constexpr std::string_view step_warning = "step_warning";
 inline constexpr std::string_view start_warning = "start_warning";
 inline constexpr std::string_view template_mismatch = "template_mismatch";
-inline constexpr std::string_view restart_warning = "restart_warning";
 inline constexpr std::string_view call_order = "call_order";
 inline constexpr std::string_view data_report = "data_report";
 inline constexpr std::string_view decimal_comma = "decimal_comma"; ///< reported by Copy

@@ -61,6 +61,9 @@ struct workflow_instance_restart_request {
   std::optional<param_map> run_params;
   /// A number, `latest`, `active` or `default`; none: the version of the run before.
   std::optional<parsable_long> version{};
+  /// As in `engine::restart_review`.
+  std::optional<std::vector<std::string>> keep{};
+  std::optional<std::vector<std::string>> changed_files{};
 
   using own_json = void;
 
@@ -72,7 +75,8 @@ struct workflow_instance_restart_request {
                       field(2, "request_id", &self::request_id),
                       field(3, "restart_policy", &self::restart_policy),
                       field(4, "run_params", &self::run_params),
-                      field(70, "version", &self::version));
+                      field(70, "version", &self::version), field(1850, "keep", &self::keep),
+                      field(1851, "changed_files", &self::changed_files));
   }
 };
 
@@ -94,6 +98,9 @@ struct step_instance_restart_request {
   std::optional<model::upstream_restart_mode> upstream_restart_mode;
   /// A number, `latest`, `active` or `default`; none: the version of the run before.
   std::optional<parsable_long> version{};
+  /// As in `engine::restart_review`.
+  std::optional<std::vector<std::string>> keep{};
+  std::optional<std::vector<std::string>> changed_files{};
 
   using own_json = void;
 
@@ -106,7 +113,8 @@ struct step_instance_restart_request {
                       field(3, "restart_policy", &self::restart_policy),
                       field(4, "step_run_params", &self::step_run_params),
                       field(5, "upstream_restart_mode", &self::upstream_restart_mode),
-                      field(70, "version", &self::version));
+                      field(70, "version", &self::version), field(1850, "keep", &self::keep),
+                      field(1851, "changed_files", &self::changed_files));
   }
 };
 

@@ -40,7 +40,7 @@ step_decision decide_call(const call_record& call, const opened_history& history
             "Its result is kept, unless the function had seen a failure before it made the call."};
   return {keep, plan_reason::complete,
           history.state.version_generation == history.state.generation
-            ? "Its result is kept, even if its code was edited."
+            ? "Its result is kept, unless its code was edited."
             : "Its result is kept."};
 }
 

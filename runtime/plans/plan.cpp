@@ -62,6 +62,7 @@ std::string request_fingerprint(const action_command& command) {
     request.policy = restart->policy;
     request.run_params = restart->run_params;
     request.restart = restart->restart;
+    request.review.kept_steps = restart->review.kept_steps;
     out += encode_envelope({command.to, make_message(std::move(request))});
   }
   return out;

@@ -1,6 +1,7 @@
 #include "runtime/plans/prepare.hpp"
 
 #include "runtime/base/error_reasons.hpp"
+#include "runtime/plans/restart_review.hpp"
 #include "runtime/views/approvals/subworkflow_checks.hpp"
 #include "runtime/views/rows.hpp"
 
@@ -96,6 +97,14 @@ result<prepared_action> prepare_action(const planning_context& context, action_c
   if (const auto ok = check_called_approvals(from, command);
       !ok && ok.error().code != ec::not_found && !is_repeated_request(from, command))
     return explain_refusal(from, command.target, command.step_id, options, ok.error());
+  if (const auto* restart = command.what->get_if<restart_instance>()) {
+    auto request = *restart;
+    const auto& to = command.to;
+    if (auto ok = review_restart(context, {to.workflow_id, to.instance_id, to.run_id}, request); ok)
+      command.what = make_message(std::move(request));
+    else if (!is_repeated_request(from, command))
+      return explain_refusal(from, command.target, command.step_id, options, ok.error());
+  }
   // Without a plan or an expected state, there is nothing to compare and no precondition.
   if (!options.dry_run
       && ((!options.needs_plan() && options.expected == expectations{})

@@ -29,13 +29,15 @@ model::restart_config restart_of_step(const views::run_name& name, std::string s
 
 namespace {
 
-/// Who restarts, under which request id, and when.
+/// Who restarts, under which request id, when, and what is kept.
 template <class Request>
 void sign(engine::restart_instance& order, const Request& body, const request& asked,
           const api_deps& deps) {
   order.caller = asked.user;
   order.uuid = body.request_id ? *body.request_id : deps.make_uuid();
   order.request_time = body.request_time.value_or(deps.now());
+  order.review.kept_steps = body.keep.value_or(std::vector<std::string>{});
+  order.review.changed_files = body.changed_files.value_or(std::vector<std::string>{});
 }
 
 status take_version(views::restart_point& point,

@@ -104,6 +104,14 @@ std::vector<std::string> comma_separated(std::string_view list) {
   return items;
 }
 
+/// A list in a body, or names with commas in a query.
+std::vector<std::string> listed_names(const std::string& text) {
+  boost::json::error_code invalid;
+  auto list
+    = boost::json::try_value_to<std::vector<std::string>>(boost::json::parse(text, invalid));
+  return list ? *std::move(list) : comma_separated(text);
+}
+
 views::json_result loop_outputs(const api_deps& deps, const request& req, param_reader& read) {
   auto run = instance_name(read);
   const auto run_id = number_or_latest(read.required_text("workflowRun"));
@@ -293,7 +301,8 @@ void restart_iterations(const deps_ptr& shared, const request& req, const respon
   const auto selection = without_action_options(req);
   param_reader read{selection};
   auto call = read_loop_call(deps, selection, read,
-                             {"cause", "where", "status", "restart_policy", "version"},
+                             {"cause", "where", "status", "restart_policy", "version", "keep",
+                              "changed_files"},
                              /*accepts_driver=*/true);
   if (read.refusal() || !call)
     return to(read.refusal() ? *read.refusal() : to_response(call.error()));
@@ -315,6 +324,8 @@ void restart_iterations(const deps_ptr& shared, const request& req, const respon
       return to(to_response(chosen.error()));
   if (auto ok = check_restart_rights(req, call->run, *point); !ok)
     return to(to_response(ok.error()));
+  point->order.review.kept_steps = listed_names(call->values.text("keep"));
+  point->order.review.changed_files = listed_names(call->values.text("changed_files"));
   point->order.caller = req.user;
   point->order.uuid = deps.make_uuid();
   point->order.request_time = deps.now();

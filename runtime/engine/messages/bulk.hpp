@@ -155,20 +155,23 @@ struct bulk_spec {
   /// an earlier backfill of the same steps and version. Protocol 7.
   std::vector<std::string> steps{};
   std::string name{};
+  std::vector<std::string> kept_steps{}; ///< as in `restart_review`, and sorted. Protocol 8
 
   bool restarts_stale_runs() const { return kind == bulk_kind::restart && !focus.empty(); }
 
   template <class Self = bulk_spec>
   static constexpr auto fields() {
     using model::field;
-    return field_list(
-      field(1, "kind", &Self::kind), field(2, "version", &Self::version),
-      field(3, "author", &Self::author), field(4, "caller", &Self::caller),
-      field(5, "request_id", &Self::request_id), field(6, "request_digest", &Self::request_digest),
-      field(7, "focus", &Self::focus), field(8, "is_strict", &Self::is_strict),
-      field(9, "environment", &Self::environment), field(10, "plan_time", &Self::plan_time),
-      field(11, "page_size", &Self::page_size), field(12, "feed_round", &Self::feed_round),
-      field(13, "steps", &Self::steps), field(14, "name", &Self::name));
+    return field_list(field(1, "kind", &Self::kind), field(2, "version", &Self::version),
+                      field(3, "author", &Self::author), field(4, "caller", &Self::caller),
+                      field(5, "request_id", &Self::request_id),
+                      field(6, "request_digest", &Self::request_digest),
+                      field(7, "focus", &Self::focus), field(8, "is_strict", &Self::is_strict),
+                      field(9, "environment", &Self::environment),
+                      field(10, "plan_time", &Self::plan_time),
+                      field(11, "page_size", &Self::page_size),
+                      field(12, "feed_round", &Self::feed_round), field(13, "steps", &Self::steps),
+                      field(14, "name", &Self::name), field(1850, "kept_steps", &Self::kept_steps));
   }
 };
 

@@ -5,6 +5,7 @@
 #include "runtime/engine/messages/deployment_pin.hpp"
 #include "runtime/engine/messages/intervals.hpp"
 #include "runtime/engine/messages/leaf_counts.hpp"
+#include "runtime/engine/messages/restart_review.hpp"
 #include "runtime/engine/messages/run_signals.hpp"
 #include "runtime/engine/messages/step_outcome.hpp"
 #include "runtime/model/artifact.hpp"
@@ -166,6 +167,7 @@ struct loop_spec {
   std::string replaced_call_id{};
   /// Set if the only iteration runs the jobs of a template. As in `template_link`.
   std::optional<model::string_map> template_outputs{};
+  restart_review review{};
 
   template <class Self = loop_spec>
   static constexpr auto fields() {
@@ -188,7 +190,7 @@ struct loop_spec {
       field(521, "guards_later_steps", &Self::guards_later_steps),
       field(790, "call_number", &Self::call_number),
       field(791, "replaced_call_id", &Self::replaced_call_id),
-      field(940, "template_outputs", &Self::template_outputs),
+      field(940, "template_outputs", &Self::template_outputs), field(1850, "review", &Self::review),
       field(100, "outer_params", &Self::outer_params));
   }
 };
@@ -302,7 +304,8 @@ struct run_spec {
   /// The signal events that started this run, an earlier run of the instance, or the run above.
   std::optional<run_signals> signals;
   version_history versions = version_history::one_version;
-  /// Warnings about the start, or about kept work that no longer matches a restarted run.
+  /// Warnings about the start. For a restart, notes on what it repeats, which are no warnings of
+  /// the run.
   std::vector<std::string> warnings{};
   /// Restart: what the API shows as `run_properties`, if `properties` has newer limits.
   std::optional<run_properties> shown_properties{};
@@ -320,6 +323,7 @@ struct run_spec {
   /// The calls of templates that have changed since the version was pushed.
   std::vector<model::step> relinked_calls{};
   std::vector<earlier_version> earlier_versions{}; ///< the oldest first. Protocol 6
+  restart_review review{};                         ///< an iteration has that of its loop
 
   template <class Self = run_spec>
   static constexpr auto fields() {
@@ -352,7 +356,8 @@ struct run_spec {
       field(530, "single_step", &Self::single_step), field(520, "asked_again", &Self::asked_again),
       field(521, "upstream_digest", &Self::upstream_digest),
       field(1325, "earlier_versions", &Self::earlier_versions),
-      field(940, "relinked_calls", &Self::relinked_calls), field(70, "versions", &Self::versions));
+      field(1850, "review", &Self::review), field(940, "relinked_calls", &Self::relinked_calls),
+      field(70, "versions", &Self::versions));
   }
 
   static constexpr auto retired_fields() {

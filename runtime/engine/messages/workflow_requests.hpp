@@ -198,6 +198,7 @@ struct restart_instance {
   std::optional<restart_version> version{}; ///< none: that of the run before
   std::optional<precondition> expected{};
   bool any_state = false; ///< in a live run, the step need not have failed. Protocol 6
+  restart_review review{};
 
   bool is_idempotent() const { return !uuid.empty(); }
 
@@ -210,6 +211,7 @@ struct restart_instance {
                       field(6, "child", &self::child), field(7, "initiator", &self::initiator),
                       field(8, "restart", &self::restart), field(70, "version", &self::version),
                       field(1325, "any_state", &self::any_state),
+                      field(1850, "review", &self::review),
                       field(500, "expected", &self::expected));
   }
 };

@@ -67,6 +67,8 @@ public:
     return loop ? loop->spec.upstream_digest : spec.upstream_digest;
   }
 
+  const restart_review& review() const { return loop ? loop->spec.review : spec.review; }
+
   bool version_changed() const { return versions() != version_history::one_version; }
 
   std::int64_t internal_id() const { return loop ? loop->spec.internal_id : spec.internal_id; }

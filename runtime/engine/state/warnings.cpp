@@ -7,9 +7,6 @@ namespace tutti::engine {
 namespace {
 
 bool can_be_fatal(std::string_view reason) {
-  // Someone has requested the restart, and could not recover the run if its warnings were errors.
-  if (reason == warning_reason::restart_warning)
-    return false;
   // These say how the code has run. Its result is not in doubt.
   if (reason == warning_reason::local_call || reason == warning_reason::cleanup_skipped)
     return false;
@@ -50,12 +47,14 @@ const run_warning* fatal_warning(const step_memory& step) {
 }
 
 warning_counts warnings_of_start(const run_context& run) {
-  const auto reason = run.spec.run_id == 1 ? warning_reason::start_warning
-                                           : warning_reason::restart_warning;
   warning_counts out;
+  // A restart has only notes there.
+  if (run.spec.run_id != 1)
+    return out;
   for (const auto& message : run.spec.warnings)
-    out.add_once(
-      {.workflow_id = run.defining_workflow(), .reason = std::string{reason}, .message = message});
+    out.add_once({.workflow_id = run.defining_workflow(),
+                  .reason = std::string{warning_reason::start_warning},
+                  .message = message});
   return out;
 }
 

@@ -7,6 +7,7 @@
 #include "runtime/model/ids.hpp"
 #include "runtime/plans/bulk/assess.hpp"
 #include "runtime/plans/bulk/step_backfill.hpp"
+#include "runtime/plans/restart_review.hpp"
 #include "runtime/views/approvals/subworkflow_checks.hpp"
 #include "runtime/views/backfills/backfill_children.hpp"
 #include "runtime/views/rows.hpp"
@@ -349,6 +350,8 @@ result<views::restart_point> bulk_restart_point(const planning_context& context,
     const auto number = TUTTI_TRY(resolve_version(workflow, version->name));
     version->name = std::to_string(number);
   }
+  point.order.review.kept_steps = spec.kept_steps;
+  TUTTI_TRY(review_restart(context, point.run, point.order));
   point.order.caller = spec.author;
   point.order.uuid = bulk_restart_uuid(spec, run);
   point.order.request_time = context.around.now;

@@ -238,6 +238,8 @@ boost::json::value bulk_plan_json(const bulk_plan& plan) {
                     bulk_plan_summary(totals), plan.is_incomplete ? "at least " : "",
                     plan.unplanned_count);
   }
+  if (!plan.spec.steps.empty())
+    out["omitted_date_count"] = plan.omitted_date_count;
   if (plan.spec.restarts_stale_runs())
     out["summary"] = fmt::format("Restarts up to {}.",
                                  bulk_counted(plan.unplanned_count, "stale run"));

@@ -203,6 +203,8 @@ void normalize(bulk_request& request) {
                                 scope.from, scope.to, request.has_successful_dates, scope.failed,
                                 scope.stale, fmt::join(spec.steps, ","), spec.name),
                     spec.request_digest);
+  for (const auto& step : spec.kept_steps)
+    spec.request_digest = stable_hash("\nkeep " + step, spec.request_digest);
   for (const auto& selection : request.partitions) {
     spec.request_digest = stable_hash(fmt::format("\n{}\n{}", selection.from, selection.to),
                                       spec.request_digest);
@@ -227,6 +229,7 @@ result<bulk_plan> plan_bulk_action(const planning_context& context, const bulk_r
   auto selection = TUTTI_TRY(select_step_backfill(context, request, permissions));
   auto plan = TUTTI_TRY(plan_selection(context, selection.request, permissions));
   plan.warnings = std::move(selection.warnings);
+  plan.omitted_date_count = selection.omitted_date_count;
   return plan;
 }
 

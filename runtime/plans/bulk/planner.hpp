@@ -85,6 +85,8 @@ struct bulk_plan {
   std::optional<bulk_selector> selector{};  ///< of the items after the first page
   std::int64_t unplanned_count = 0;         ///< of those; at least so many if `is_incomplete`
   std::vector<std::string> workflows{};     ///< as in `create_bulk_action`
+  /// Of a backfill of steps: the dates of its range that have no successful run.
+  std::int64_t omitted_date_count = 0;
 };
 
 /// The permissions of the caller. `ec::forbidden` fails the item. A null function allows all.

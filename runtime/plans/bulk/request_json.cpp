@@ -274,20 +274,29 @@ status read_bulk_filter(const boost::json::value& filter, bulk_request& request)
   return unit{};
 }
 
-status read_backfilled_steps(const boost::json::value* list, bulk_spec& spec) {
+status read_bulk_step_ids(const boost::json::value* list, std::string_view name,
+                          std::vector<std::string>& ids) {
   constexpr std::size_t steps_max = 100;
-  const auto invalid = bad_request("[steps] must be a list of 1 to 100 step IDs");
+  const auto invalid = bad_request(fmt::format("[{}] must be a list of 1 to 100 step IDs", name));
   if (!list || !list->is_array() || list->get_array().empty()
       || list->get_array().size() > steps_max)
     return invalid;
   for (const auto& step : list->get_array()) {
     if (!step.is_string())
       return invalid;
-    spec.steps.emplace_back(step.get_string().subview());
+    ids.emplace_back(step.get_string().subview());
   }
-  std::ranges::sort(spec.steps);
-  spec.steps.erase(std::ranges::unique(spec.steps).begin(), spec.steps.end());
+  std::ranges::sort(ids);
+  ids.erase(std::ranges::unique(ids).begin(), ids.end());
   return unit{};
+}
+
+status read_bulk_kept_steps(const boost::json::value* list, bulk_spec& spec) {
+  if (!list)
+    return unit{};
+  if (spec.kind != bulk_kind::restart)
+    return bad_request("[keep] applies only to the action restart");
+  return read_bulk_step_ids(list, "keep", spec.kept_steps);
 }
 
 status read_backfilled_states(const boost::json::value* list, bulk_request& request) {
@@ -324,7 +333,7 @@ status read_step_backfill(const boost::json::value& backfill, bulk_request& requ
   request.spec.version = "default";
   auto& scope = request.scope;
   for (const auto& read :
-       {read_backfilled_steps(bulk_field(backfill, "steps"), request.spec),
+       {read_bulk_step_ids(bulk_field(backfill, "steps"), "steps", request.spec.steps),
         read_backfilled_states(bulk_field(backfill, "states"), request),
         read_rerun_bound(backfill, "from", scope.from), read_rerun_bound(backfill, "to", scope.to)})
     TUTTI_TRY(read);
@@ -369,13 +378,14 @@ result<bulk_request> read_bulk_request(const boost::json::value& body) {
                                           "downstream", "partitions", "request_id"})
                      : check_bulk_fields(body, "the body",
                                          {"action", "runs", "workflows", "version", "request_id",
-                                          "filter", "stale", "backfill"}));
+                                          "filter", "stale", "backfill", "keep"}));
   if (!kind)
     return bad_request("[action] must be restart, stop, kill, acknowledge, pause, resume or rerun");
   bulk_request request{.spec = {.kind = *kind}};
   for (const auto& read :
        {is_rerun ? read_rerun_request(body, request) : read_bulk_selection(body, request),
         read_bulk_version(bulk_field(body, "version"), request.spec),
+        read_bulk_kept_steps(bulk_field(body, "keep"), request.spec),
         read_bulk_request_id(bulk_field(body, "request_id"), request.spec)})
     TUTTI_TRY(read);
   normalize(request);

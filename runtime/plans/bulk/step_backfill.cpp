@@ -85,6 +85,7 @@ public:
   backfilled_runs(const planning_context& context, step_backfill_selection& selection)
     : request_(selection.request),
       warnings_(selection.warnings),
+      omitted_count_(selection.omitted_date_count),
       now_(context.around.now),
       read_(*context.rows) {}
 
@@ -101,6 +102,7 @@ public:
     if (count > step_backfill_dates_max)
       return bad_request(fmt::format("A backfill of steps can have {} dates; split the range",
                                      step_backfill_dates_max));
+    omitted_count_ = without_run_.count + failed_.count;
     without_run_.warn(warnings_, "there is no run whose other results could be kept. Backfill "
                                  "such dates without naming steps");
     failed_.warn(warnings_, "the run has failed or was stopped. Include the failed dates "
@@ -130,6 +132,7 @@ private:
 
   bulk_request& request_;
   std::vector<std::string>& warnings_;
+  std::int64_t& omitted_count_;
   time_ms now_;
   views::survey::reader read_;
   views::survey::event_finder events_{read_, step_backfill_reads_max};

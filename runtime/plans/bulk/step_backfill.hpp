@@ -14,6 +14,7 @@ namespace tutti::engine {
 struct step_backfill_selection {
   bulk_request request{};              ///< with the runs as its targets, and a version number
   std::vector<std::string> warnings{}; ///< about the dates that are left out
+  std::int64_t omitted_date_count = 0;
 };
 
 /// Errors: not_found; bad_request for an unknown step, or for a range that is invalid or too long.

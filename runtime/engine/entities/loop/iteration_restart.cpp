@@ -6,7 +6,8 @@
 #include "runtime/engine/rules/graph/carried_leaves.hpp"
 #include "runtime/engine/rules/graph/restart_path.hpp"
 #include "runtime/engine/rules/graph/run_graph.hpp"
-#include "runtime/engine/rules/restart/restart_warnings.hpp"
+#include "runtime/engine/rules/params/changed_params.hpp"
+#include "runtime/engine/rules/restart/restart_notes.hpp"
 #include "runtime/engine/state/earlier_runs.hpp"
 #include "runtime/engine/state/run.hpp"
 #include "runtime/params/iterations.hpp"
@@ -97,13 +98,20 @@ model::param_map earlier_loop_params(const earlier_run& before) {
                                   run.spec.loop_items);
 }
 
+/// A foreach launches an iteration that has succeeded if some of its steps may be outdated.
+bool may_be_outdated(const loop_spec& loop, const earlier_run& before) {
+  const auto& old = before.run->loop->spec;
+  return !loop.review.changed_files.empty() || !loop.review.changed_workflows.empty()
+         || old.body.steps != loop.body.steps || !changed_values(old.params, loop.params).empty();
+}
+
 /// Whether a foreach must not continue an earlier run, although the position has the same values.
 bool is_superseded(const loop_spec& loop, const earlier_run& before, iteration_retry retry) {
   if (loop.initiator.type != model::initiator_type::foreach)
     return false;
   // The loop has discarded that success, because the position had other values in between.
   if (before.state.status == model::run_status::succeeded && retry == iteration_retry::none
-      && !renews_answers(loop, before))
+      && !renews_answers(loop, before) && !may_be_outdated(loop, before))
     return true;
   // A restart of the iteration replaced a loop value, for that run only.
   const auto& given = before.run->spec.params;
@@ -176,7 +184,7 @@ result<restart_decision> decide_iteration(const loop_ptr& loop, const earlier_ru
   const auto difference = TUTTI_TRY(load_restart_difference(std::move(input), reader));
   auto decision = decide_restart(difference);
   if (decision.check())
-    decision.spec.warnings = restart_warnings(difference, decision);
+    decision.spec.warnings = restart_notes(difference, decision);
   return decision;
 }
 
@@ -196,6 +204,11 @@ result<iteration_restart> continue_iteration(const loop_ptr& loop, const earlier
   auto next = TUTTI_TRY(decide_iteration(loop, before, items, request, policy, retry, reader));
   auto complete = policy == model::run_policy::restart_from_incomplete
                   && before.state.status == model::run_status::succeeded;
+  const auto has_new_step = std::ranges::any_of(loop->spec.body.steps, [&](const auto& step) {
+    return !step.runs_on && before.run->workflow->position(step.id) == compiled_workflow::npos;
+  });
+  complete = complete && !(next.changed | next.outdated).any()
+             && (!has_new_step || loop->spec.review.is_inside_kept_step);
   // A retry repeats ignored failures too. If those are below its steps, the whole iteration runs.
   if (retry != iteration_retry::none && next.spec.partial) {
     const auto ignored = to_string(model::step_status::completed_with_error);

@@ -195,7 +195,7 @@ void run_processor::begin() {
     note(model::log_level::info, "The restart uses the current step_concurrency of the workflow: "
                                    + (limit ? std::to_string(*limit) : "the default") + ".");
   for (const auto& warning : spec.warnings)
-    note(model::log_level::warn, warning);
+    note(spec.run_id == 1 ? model::log_level::warn : model::log_level::info, warning);
   if (spec.partial && spec.start_steps.empty())
     note(
       model::log_level::info,

@@ -129,7 +129,7 @@ private:
   status adopt_success(const restart_instance& x);
   status restart_step(const restart_instance& x);
   void begin_again(std::size_t at, const step_state& before, const restart_instance& x);
-  void accept_step_restart(step_again again, std::vector<std::string> warnings);
+  void accept_step_restart(step_again again);
 
   // -- reset.cpp ----------------------------------------------------------------------------------
 

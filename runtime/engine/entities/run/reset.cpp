@@ -99,8 +99,7 @@ status run_processor::reset_steps(const restart_instance& request) {
   mem_.state.started_by_rules.reset();
   TUTTI_TRY(reload_progress(mem_, *ctx_.rows));
   const auto& named = *request.restart->restart_path.back().step_id;
-  accept_step_restart({named, 0, {}, {}, request.caller, request.uuid},
-                      std::move(restart->warnings));
+  accept_step_restart({named, 0, {}, {}, request.caller, request.uuid});
   auto& text = std::get<started>(*out_.answer).event.message;
   text = reset_note(request, is_held_by_reset(mem_, named));
   note(model::log_level::info, text);

@@ -12,7 +12,6 @@
 #include "runtime/engine/rules/params/param_schema.hpp"
 #include "runtime/engine/rules/restart/approvals/actions.hpp"
 #include "runtime/engine/rules/restart/restart_spec.hpp"
-#include "runtime/engine/rules/restart/restart_warnings.hpp"
 #include "runtime/engine/rules/start/single_step_run.hpp"
 #include "runtime/engine/state/child_run.hpp"
 #include "runtime/engine/state/fingerprint.hpp"
@@ -372,17 +371,13 @@ void run_processor::begin_again(std::size_t at, const step_state& before,
   order.upstream = mem_.params;
   order.again = again;
   send(step_entity(spec.workflow_id, spec.instance_id, spec.run_id, id), std::move(order));
-  accept_step_restart(std::move(again),
-                      step_param_warnings(mem_.run->workflow->workflow, *x.restart));
+  accept_step_restart(std::move(again));
 }
 
-void run_processor::accept_step_restart(step_again again, std::vector<std::string> warnings) {
+void run_processor::accept_step_restart(step_again again) {
   auto done = restarted_answer(*mem_.run, again, ctx_.now);
   std::erase_if(mem_.state.again, [&](auto& y) { return y.step_id == again.step_id; });
   mem_.state.again.push_back(std::move(again));
-  done.warnings = std::move(warnings);
-  for (const auto& warning : done.warnings)
-    note(model::log_level::warn, warning);
   out_.answer = std::move(done);
   changed_ = true;
 }

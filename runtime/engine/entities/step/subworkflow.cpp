@@ -10,6 +10,7 @@
 #include "runtime/engine/rules/params/changed_params.hpp"
 #include "runtime/engine/rules/params/child_dates.hpp"
 #include "runtime/engine/rules/params/param_rules.hpp"
+#include "runtime/engine/rules/restart/changed_work.hpp"
 #include "runtime/engine/rules/restart/start_over.hpp"
 #include "runtime/engine/state/alerting_owner.hpp"
 #include "runtime/engine/state/earlier_runs.hpp"
@@ -186,6 +187,7 @@ result<restart_instance> plan_child_restart(const step_memory& mem, const earlie
     out.restart = std::move(below.restart);
   else
     out.policy = from_beginning;
+  out.review = review_below(mem.run->review(), mem.definition(), out.restart.has_value());
   const auto old = load_attempt_params(mem.id, before.attempt, *around.rows);
   if (!old)
     return old.error();

@@ -133,6 +133,10 @@ std::vector<bool> dormant_roots(const run_context& run, const std::vector<bool>&
   auto wakes_children = in_dag;
   for (const auto& id : run.spec.asked_again)
     wakes_children[run.workflow->position(id)] = !only_asks_again(run, id);
+  // A step that the user keeps does not hide the steps after it from the restart.
+  for (const auto& id : run.review().kept_steps)
+    if (const auto at = run.workflow->position(id); at != compiled_workflow::npos && !in_dag[at])
+      wakes_children[at] = steps_from(*run.workflow, {*asked})[at];
   for (std::size_t i = 0; i < in_dag.size(); ++i)
     out[i] = in_dag[i] && steps[i].id != *asked && !asks_again(run.spec, steps[i].id)
              && std::none_of(graph.parents[i].begin(), graph.parents[i].end(),
@@ -140,6 +144,11 @@ std::vector<bool> dormant_roots(const run_context& run, const std::vector<bool>&
   // A step that a new version has added cannot be restarted by name, so it runs now.
   for (std::size_t i = 0; run.version_changed() && i < in_dag.size(); ++i)
     out[i] = out[i] && find_carried(run.spec, run.workflow->workflow.steps[i].id) != nullptr;
+  // A complete step is among the first ones because it is outdated, so it runs now too.
+  for (const auto& kept : run.spec.carried)
+    if (const auto at = run.workflow->position(kept.step_id);
+        at != compiled_workflow::npos && out[at] && model::is_complete(kept.status))
+      out[at] = false;
   return out;
 }
 

@@ -38,7 +38,7 @@ std::vector<std::string> steps_to_decide_again(const run_context& run) {
 
 /// Takes complete steps out of the graph of a run, where a new step in front of them has brought
 /// them in. A complete step that the restart names stays, with all behind it. An approval that asks
-/// again stays alone.
+/// again stays alone. A step that the user keeps stays out, unless the restart starts it.
 void leave_out_complete_steps(const run_context& run, std::vector<bool>& in_dag) {
   auto named = run.spec.start_steps;
   const auto* requested = restarted_step(run.spec);
@@ -50,7 +50,11 @@ void leave_out_complete_steps(const run_context& run, std::vector<bool>& in_dag)
   const auto undecided = steps_to_decide_again(run);
   named.insert(named.end(), undecided.begin(), undecided.end());
   std::ranges::copy(repeated_steps(run.spec), std::back_inserter(named));
-  const auto again = steps_from(*run.workflow, named);
+  auto again = steps_from(*run.workflow, named);
+  for (const auto& id : run.review().kept_steps)
+    if (const auto at = run.workflow->position(id);
+        at != compiled_workflow::npos && std::ranges::count(run.spec.start_steps, id) == 0)
+      again[at] = false;
   for (const auto& earlier : run.spec.carried)
     if (const auto at = run.workflow->position(earlier.step_id);
         at != compiled_workflow::npos && model::is_complete(earlier.status))

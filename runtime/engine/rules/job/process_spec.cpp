@@ -40,6 +40,11 @@ void set_driver_variables(ordered_map<std::string>& env, const step_memory& step
   env.set("TUTTI_CALLS_PATH", fmt::format("/api/v3/workflows/{}/instances/{}/runs/{}/steps/{}",
                                           id.workflow_id, id.instance_id, id.run_id, id.step_id));
   env.set("TUTTI_DRIVER_UUID", step.state.step_uuid);
+  // The names of the calls that a restart keeps although their code has changed.
+  if (const auto& review = step.run->review(); review.keeps(id.step_id))
+    env.set("TUTTI_KEPT_CALLS", "*");
+  else if (!review.kept_steps.empty())
+    env.set("TUTTI_KEPT_CALLS", fmt::format("{}", fmt::join(review.kept_steps, ",")));
   // Its calls may need its permits, which only the end of its process returns.
   if (step.state.permits == permit_state::none)
     env.set("TUTTI_DRIVER_MAY_PARK", "1");

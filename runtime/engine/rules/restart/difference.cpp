@@ -6,8 +6,8 @@
 #include <algorithm>
 
 // Collects the facts on which the restart rule works: each step's earlier result and references,
-// and how the new definition differs from the previous one (steps that are added, rewired, edited
-// or other calls). Kept results can stem from several earlier runs, so where it matters, the params
+// and how the new definition differs from the previous one (steps that are added, rewired, changed
+// or other calls). Kept results can stem from several earlier runs, so for approvals, the params
 // are compared with each of those. All reads happen here; the clauses only compute on the result.
 namespace tutti::engine {
 
@@ -15,30 +15,6 @@ namespace {
 
 bool is_traced_expression(const model::step& step) {
   return step.generated.value_or(false) && has_fingerprint(step);
-}
-
-/// Whether a step differs between two versions, apart from its code. A kept step need not repeat
-/// its transitions, so only the conditions that both versions have are compared.
-bool is_edited_step(model::step old, model::step step) {
-  for (const auto& [next, condition] : step.transition.successors)
-    if (const auto* before = old.transition.successors.find(next); before && *before != condition)
-      return true;
-  old.transition = step.transition;
-  return without_code(std::move(old)) != without_code(std::move(step));
-}
-
-// NOLINTNEXTLINE(misc-no-recursion): the depth of loops is limited
-bool has_new_body_step(const std::vector<model::step>& old, const model::step& loop) {
-  return loop.steps && std::ranges::any_of(*loop.steps, [&](const auto& step) {
-           return !has_step(old, step.id) || has_new_body_step(old, step);
-         });
-}
-
-bool has_edited_body_step(const std::vector<model::step>& old, const model::step& loop) {
-  return loop.steps && std::ranges::any_of(*loop.steps, [&](const auto& step) {
-           const auto before = std::ranges::find(old, step.id, &model::step::id);
-           return before != old.end() && is_edited_step(*before, step);
-         });
 }
 
 /// `unfamiliar` has the IDs of the steps that are new or other calls.
@@ -74,20 +50,6 @@ void compare_definitions(restart_difference& out) {
     if (!common[at] || is_other_call(*old(at), steps[at], unfamiliar))
       unfamiliar.insert(steps[at].id);
   out.other_calls = common.where([&](auto at) { return unfamiliar.contains(steps[at].id); });
-  // A default is part of the code, but a fingerprint has only the name of the param.
-  const auto readers
-    = out.ordinary.where([&](auto at) { return out.steps[at].refers_to_any(out.new_defaults); });
-  out.with_new_defaults = (common & (readers | descendants_of(graph, readers))).where([&](auto at) {
-    return has_fingerprint(*old(at)) && has_fingerprint(steps[at]);
-  });
-  if (out.next->loop)
-    return;
-  out.edited = common.where([&](auto at) { return is_edited_step(*old(at), steps[at]); });
-  const auto loops = common.where([&](auto at) { return old(at)->steps.has_value(); });
-  out.extended_loops
-    = loops.where([&](auto at) { return has_new_body_step(*old(at)->steps, steps[at]); });
-  out.edited_loops
-    = loops.where([&](auto at) { return has_edited_body_step(*old(at)->steps, steps[at]); });
 }
 
 } // namespace
@@ -106,24 +68,28 @@ restart_difference compare_with_previous(restart_input input) {
   out.gates = approval_gates(steps);
   if (!next.spec.partial)
     return out;
-  out.expressions = out.ordinary.where([&](auto at) { return is_traced_expression(steps[at]); });
   out.traced_loops = out.ordinary.where([&](auto at) {
     return steps[at].type == model::step_type::foreach && has_fingerprint(steps[at])
            && steps[at].params->contains("loop_params");
   });
-  out.since_previous = next.loop ? run_difference{out.previous} : compare_runs(out.previous, next);
+  out.since_previous = compare_runs(out.previous, next);
   // The previous run of an iteration may be older than the previous run of its instance.
   out.may_have_other_version = next.loop ? next.loop->spec.versions != version_history::one_version
                                          : next.spec.versions == version_history::changed_now;
   if (out.may_have_other_version)
     compare_definitions(out);
+  const auto inputs = changed_step_inputs(out.since_previous, next);
+  if (out.may_have_other_version || !inputs.empty() || !next.review().changed_files.empty())
+    for (const auto at : out.ordinary - out.added)
+      out.steps[at].change = change_of_step(out.since_previous.definition_of(steps[at].id),
+                                            steps[at], inputs, next.review());
   return out;
 }
 
 result<restart_difference> load_restart_difference(restart_input input, const row_reader& reader) {
   auto out = compare_with_previous(std::move(input));
   const auto& next = *out.next;
-  if (!next.spec.partial || (out.gates.empty() && !(out.expressions | out.traced_loops).any()))
+  if (!next.spec.partial || out.gates.empty())
     return out;
   std::set<std::int64_t> run_ids;
   for (const auto& known : out.results)

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "runtime/engine/rules/graph/approvals/gates.hpp"
-#include "runtime/engine/rules/graph/run_difference.hpp"
+#include "runtime/engine/rules/restart/changed_work.hpp"
 
 #include <map>
 #include <vector>
@@ -14,7 +14,6 @@ struct restart_input {
   std::vector<carried_step> results{}; ///< the latest result of each step, over all runs so far
   /// Has its version, params and request. It is `partial` unless it starts from the beginning.
   run_ptr next{};
-  params::reference_set new_defaults{}; ///< the params that take another default in `next`
   bool repeats_ignored_failures = false;
   bool renews_answers = false; ///< the steps after the enclosing loop need new answers
 };
@@ -23,6 +22,7 @@ struct step_difference {
   carried_step result{}; ///< of the step with this ID, whatever the new version makes of it
   params::reference_set own_references{};
   params::reference_set body_references{};
+  work_change change{}; ///< since the previous run
 
   bool refers_to_any(const params::reference_set& names) const {
     return params::refers_to_any(own_references, names)
@@ -30,7 +30,7 @@ struct step_difference {
   }
 };
 
-/// All facts that the restart rule and its warnings use. Positions are those of the next run.
+/// All facts that the restart rule uses. Positions are those of the next run.
 ///
 /// A *traced* or *generated* step is one that the Python SDK has made from an expression in the
 /// workflow function. A *fingerprint* identifies the call that a Python step stands for.
@@ -38,22 +38,16 @@ struct restart_difference : restart_input {
   std::vector<step_difference> steps{};
   step_set ordinary{}; ///< all but the hooks
   std::vector<approval_gate> gates{};
-  step_set expressions{};  ///< generated steps: traced conditions and computed arguments
   step_set traced_loops{}; ///< foreach steps whose items are traced
 
   /// The next run may have another definition. Otherwise the sets below are empty.
   bool may_have_other_version = false;
-  step_set added{};             ///< new steps, and steps of another kind
-  step_set rewired{};           ///< they have a new parent, or none
-  step_set other_calls{};       ///< the same ID, but another fingerprint or other loop items
-  step_set with_new_defaults{}; ///< calls that read one of `new_defaults`, or follow such a step
-  /// These three only serve warnings, so they are empty for an iteration.
-  step_set edited{};         ///< other work or other conditions
-  step_set extended_loops{}; ///< with a new step, at any depth
-  step_set edited_loops{};   ///< with an edited step, at any depth
+  step_set added{};       ///< new steps, and steps of another kind
+  step_set rewired{};     ///< they have a new parent, or none
+  step_set other_calls{}; ///< the same ID, but another fingerprint or other loop items
 
-  run_difference since_previous{}; ///< for an iteration, only `then`
-  /// For each run that has one of the results. Only with gates, expressions or traced loops.
+  run_difference since_previous{};
+  /// For each run that has one of the results. Only with gates.
   std::map<std::int64_t, run_difference> since_run{};
   /// The run whose attempt a loop among the gates continues if it has no result.
   std::map<std::size_t, std::int64_t> continued_runs{};

@@ -10,13 +10,13 @@
 #include "runtime/engine/rules/graph/run_graph.hpp"
 #include "runtime/engine/rules/restart/approvals/actions.hpp"
 #include "runtime/engine/rules/restart/restart_spec.hpp"
-#include "runtime/engine/rules/restart/restart_warnings.hpp"
 #include "runtime/engine/state/approval.hpp"
 #include "runtime/engine/state/resets.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 // Decides which steps to reset when a step is restarted in a run that is still in progress. It
 // builds the run that the request would create if this one had finished, and applies the ordinary
@@ -58,6 +58,7 @@ result<restart_input> input_of_live_restart(const instance_memory& memory,
   auto spec = run.spec;
   spec.params = run.params();
   spec.restart = request.restart;
+  spec.review = request.review;
   spec.policy = model::run_policy::restart_from_specific;
   spec.partial = true;
   spec.versions = std::min(spec.versions, version_history::changed_earlier);
@@ -85,6 +86,7 @@ public:
     TUTTI_TRY(decision_.check());
     choose_steps();
     TUTTI_TRY(renew_open_approvals());
+    TUTTI_TRY(check_kept_steps());
     if (changes_version_) {
       TUTTI_TRY(check_started_steps_exist());
       TUTTI_TRY(check_new_transitions());
@@ -95,7 +97,6 @@ public:
         fmt::format("its version has already changed {} times", earlier_versions_max));
     out_.started = out_.steps.where(
       [&](auto at) { return progress_of(at).started || diff_.steps[at].result.run_id != 0; });
-    out_.warnings = step_param_warnings(next_.workflow->workflow, *request_.restart);
     out_.decisions.resize(steps_.size());
     for (const auto at : out_.steps)
       out_.decisions[at] = decision_.steps[at].verdict == restart_verdict::run
@@ -131,14 +132,26 @@ private:
       if (const auto at = next_.workflow->position(step_id);
           is_complete(at) && !asks_again(decision_.spec, step_id))
         repeated.add(at);
-    // A step that is running now is outdated too if the new version changes its call or its
-    // defaults.
+    // A running step is outdated too, and so is the finished work in a failed loop.
     if (changes_version_)
-      out_.outdated = decision_.outdated
-                      | (diff_.other_calls | diff_.with_new_defaults).where([&](auto at) {
-                          return progress_of(at).started && !progress_of(at).ended;
-                        });
+      out_.outdated = decision_.outdated | diff_.ordinary.where([&](auto at) {
+        const auto& progress = progress_of(at);
+        const auto has_work = progress.started
+                              && (!progress.ended || (decision_.requested[at] && steps_[at].steps));
+        return has_work
+               && (diff_.steps[at].change
+                   || (diff_.other_calls[at] && !next_.review().keeps(id(at))));
+      });
     reset_from(decision_.requested | repeated | out_.outdated);
+  }
+
+  /// A step in the middle of those that are reset could not make its successors wait for them.
+  status check_kept_steps() const {
+    for (const auto at : descendants_of(next_.workflow->dag, out_.steps))
+      if (next_.review().names_kept_step(id(at)) && progress_of(at).started)
+        return needs_finished_run(
+          fmt::format("step [{}] follows a step that runs again, and cannot be kept", id(at)));
+    return unit{};
   }
 
   /// An open approval can ask again, because no step has acted on it yet.
@@ -224,6 +237,9 @@ private:
       spec.version_id = next_.spec.version_id;
       spec.versions = next_.spec.versions;
       spec.params = next_.spec.params;
+      // The graph of the run depends on the steps that its own restart has kept.
+      const auto kept = std::exchange(spec.review, request_.review).kept_steps;
+      spec.review.kept_steps.insert(spec.review.kept_steps.end(), kept.begin(), kept.end());
       spec.relinked_calls = next_.spec.relinked_calls;
       spec.properties = next_.spec.properties;
       spec.properties.deployment = request_.version->deployment;

@@ -13,7 +13,6 @@ struct live_restart {
   step_set started{};  ///< those of them that have an attempt, in this run or an earlier one
   step_set outdated{}; ///< their work does not fit the new version
   std::vector<step_decision> decisions{};
-  std::vector<std::string> warnings{};
 };
 
 /// @pre the request names a step, and `memory` has the latest attempts. Errors: bad_request

@@ -11,19 +11,23 @@
 #include "runtime/engine/rules/params/supplied_params.hpp"
 #include "runtime/engine/rules/params/template_link.hpp"
 #include "runtime/engine/rules/restart/mode_change.hpp"
-#include "runtime/engine/rules/restart/restart_warnings.hpp"
+#include "runtime/engine/rules/restart/restart_notes.hpp"
+#include "runtime/engine/rules/restart/start_over.hpp"
 #include "runtime/engine/rules/restart/version_change.hpp"
 #include "runtime/engine/state/child_run.hpp"
 #include "runtime/engine/state/earlier_runs.hpp"
 #include "runtime/engine/state/scheduled_dates.hpp"
 #include "runtime/model/signals/input_mapping.hpp"
+#include "runtime/model/step_types/python/driver.hpp"
 #include "runtime/params/alerting.hpp"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 
 // Builds the spec of the next run of a finished instance. `prepare_restart` copies the previous
 // spec, and applies the request's policy, version and params. `build_restart` then compares the two
-// runs, lets the restart rule choose the steps, and adds the warnings.
+// runs, lets the restart rule choose the steps, and adds the notes.
 //
 // A restart keeps the evaluated params of the previous run. Only those that the request changes,
 // and those derived from them, are evaluated again; otherwise a param that reads the clock would
@@ -49,6 +53,7 @@ void take_restart_request(run_spec& spec, const run_context& previous,
     spec.initiator = request.initiator;
   }
   spec.run_params = request.run_params;
+  spec.review = request.review;
 }
 
 /// A parent of another owner may pass inputs only at the start, where its permissions for them are
@@ -157,6 +162,27 @@ void repair_broken_calls(run_spec& spec, const std::vector<model::step>& current
       call = *next;
 }
 
+/// New params or files discard the whole history of a dynamic workflow, so no single call can stay.
+status check_kept_calls(const restart_difference& difference) {
+  const auto& workflow = *difference.next->workflow;
+  const auto& review = difference.next->review();
+  for (const auto at : difference.ordinary) {
+    const auto& step = workflow.workflow.steps[at];
+    const auto* old = difference.next->spec.partial && !review.kept_steps.empty()
+                        ? difference.since_previous.definition_of(step.id)
+                        : nullptr;
+    if (old == nullptr || !model::step_types::python::is_driver(step) || review.keeps(step.id))
+      continue;
+    if (!changed_arguments(difference.since_previous).empty() || change_of_files(*old, step, review)
+        || (difference.steps[at].change && model::is_complete(difference.steps[at].result.status)))
+      return bad_request(fmt::format(
+        "Cannot keep single calls: this restart repeats all calls of the dynamic workflow. To keep "
+        "all calls whose arguments are the same, keep the step [{}]",
+        std::string_view{step.id}));
+  }
+  return unit{};
+}
+
 void warn_about_changed_templates(run_spec& spec, const model::workflow& kept,
                                   const std::vector<model::step>& current) {
   const auto steps = access::all_steps(kept.steps);
@@ -210,9 +236,7 @@ result<restart_input> prepare_restart(const run_ptr& last, const std::vector<car
   spec.carried.clear();
   spec.earlier_versions.clear();
   spec.baseline_status = spec.partial ? std::optional{last_status} : std::nullopt;
-  restart_input input{.previous = last,
-                      .results = view,
-                      .new_defaults = changed_defaults(spec, old, definition)};
+  restart_input input{.previous = last, .results = view};
   TUTTI_TRY(admit_params(spec, definition, &previous.params(), ctx));
   if (request.version)
     spec.params = params_for_version(spec.params, old, definition);
@@ -240,7 +264,8 @@ result<restart_decision> build_restart(const run_ptr& last, const std::vector<ca
   const auto difference = TUTTI_TRY(load_restart_difference(std::move(input), *ctx.rows));
   auto decision = decide_restart(difference);
   TUTTI_TRY(decision.check());
-  decision.spec.warnings = restart_warnings(difference, decision);
+  TUTTI_TRY(check_kept_calls(difference));
+  decision.spec.warnings = restart_notes(difference, decision);
   if (previous.spec.run_id == 1)
     TUTTI_TRY(check_date_key(previous.spec, definition, decision.spec.warnings));
   warn_about_changed_templates(decision.spec, linked->workflow, current_calls);

@@ -7,7 +7,7 @@
 #include "runtime/engine/rules/graph/run_graph.hpp"
 #include "runtime/engine/rules/restart/clauses/approval_conflicts.hpp"
 #include "runtime/engine/rules/restart/clauses/approval_renewal.hpp"
-#include "runtime/engine/rules/restart/clauses/expressions.hpp"
+#include "runtime/engine/rules/restart/clauses/outdated_work.hpp"
 #include "runtime/engine/rules/restart/clauses/remaining_steps.hpp"
 #include "runtime/engine/rules/restart/clauses/versions.hpp"
 
@@ -32,13 +32,15 @@ status apply_restart_clauses(restart_draft& draft) {
     discard_replaced_results(draft);
   else if (diff.may_have_other_version)
     discard_outdated_results(draft);
-  // 2. Incomplete steps run, and the named ones.
+  // 2. Complete steps run if their params, definition or files have changed.
+  if (!draft.next.spec.single_step)
+    run_outdated_steps(draft);
+  // 3. Incomplete steps run, and the named ones.
   TUTTI_TRY(run_repeated_steps(draft));
   run_remaining_steps(draft);
-  // 3. Generated steps are evaluated again for new params.
-  if (draft.decision.has_work && !draft.next.spec.single_step
-      && (diff.expressions | diff.traced_loops).any())
-    TUTTI_TRY(renew_expressions(draft));
+  TUTTI_TRY(check_named_branch(draft));
+  if (!draft.next.review().kept_steps.empty())
+    draft.keep_downstream_results();
   // 4. Approvals that do not cover this run ask again.
   TUTTI_TRY(check_request_against_gates(draft));
   renew_approvals(draft);
@@ -59,6 +61,9 @@ step_decision decision_to_run(const restart_draft& draft, std::size_t at, const 
     return {run, plan_reason::from_beginning, "The run starts from the beginning."};
   if (!model::is_complete(before))
     return {run, plan_reason::incomplete, fmt::format("It ended as {}.", to_string(before))};
+  if (draft.decision.changed[at] && draft.diff.steps[at].change
+      && draft.decision.steps[at].verdict == run)
+    return draft.decision.steps[at];
   const auto* skipped = skipped_steps(draft.next, std::nullopt);
   for (const auto parent : draft.graph.parents[at])
     if (active[parent])
@@ -81,6 +86,10 @@ void explain_restart(restart_draft& draft, const run_context& run) {
     if (auto& step = draft.decision.steps[at]; step.verdict != restart_verdict::reject)
       step = active[at] ? decision_to_run(draft, at, active)
                         : decision_to_keep(draft.diff.steps[at].result.status, uses_rules);
+  for (const auto& id : run.review().kept_steps)
+    if (const auto at = run.workflow->position(id);
+        at != compiled_workflow::npos && draft.decision.steps[at].reason == plan_reason::complete)
+      draft.decision.steps[at].message = "Its result is kept, as the action requests.";
 }
 
 } // namespace

@@ -16,10 +16,11 @@ struct restart_decision {
   /// The steps that run, and the incomplete ones that stay dormant until they are restarted
   /// themselves.
   step_set in_dag{};
-  step_set requested{};       ///< the named step and those downstream of it, or else `in_dag`
-  step_set with_results{};    ///< the steps whose earlier attempts still count
-  step_set outdated{};        ///< the steps whose work the new version discards
-  step_set with_old_values{}; ///< kept steps whose generated steps are evaluated again
+  step_set requested{};    ///< the named step and those downstream of it, or else `in_dag`
+  step_set with_results{}; ///< the steps whose earlier attempts still count
+  step_set outdated{};     ///< the steps whose work the new version discards
+  step_set changed{}; ///< complete steps that run again, because they or their inputs have changed
+  std::string first_change{};                          ///< a sentence about one of those
   std::map<std::size_t, std::string> approval_notes{}; ///< why each one asks again
   bool has_work = false; ///< the restart does more than make approvals ask again
 

@@ -1,5 +1,6 @@
 #include "runtime/engine/rules/restart/start_over.hpp"
 
+#include "runtime/engine/definition/nested_approvals.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -10,6 +11,7 @@
 #include "runtime/engine/rules/graph/step_traits.hpp"
 #include "runtime/engine/rules/params/changed_params.hpp"
 #include "runtime/engine/rules/params/param_receivers.hpp"
+#include "runtime/engine/rules/restart/changed_work.hpp"
 #include "runtime/engine/state/earlier_runs.hpp"
 #include "runtime/engine/state/fingerprint.hpp"
 #include "runtime/engine/state/run.hpp"
@@ -22,11 +24,14 @@
 // starts over. The restart rule cannot decide that, because the step's params are known only when
 // it starts.
 //
-// It starts over if the restart names it after a success, if a new version has replaced it, or if
-// the params that reach the runs below it differ from those of the earlier attempt. Continuing
-// would then mix results of different inputs. A difference counts only if it has a cause: a changed
-// definition or run param, or an upstream step that has run again. A value that differs in every
-// evaluation, such as the current time, must not discard hours of work.
+// It starts over if the restart names it after a success, if a new version has replaced it, if a
+// step before it has run again, or if its own params differ from those of the earlier attempt.
+// Continuing would then mix results of different inputs. A difference counts only if it has a
+// cause: a changed definition or run param, or an upstream step that has run again. A value that
+// differs in every evaluation, such as the current time, must not discard hours of work.
+//
+// Other changes concern single steps below it, and each iteration or child applies the restart rule
+// to those. A foreach only has to launch its successful iterations again.
 //
 // The runs *below* a step are its iterations or its child run. A param named `STEP__PARAM` is an
 // output of another step, which a loop has fetched for its body.
@@ -197,6 +202,42 @@ bool has_nothing_left(const step_state& attempt) {
          || (attempt.child && attempt.child->ended == model::run_status::succeeded);
 }
 
+/// A step that has run again since the attempt, and whose effects the runs below may read; or null.
+/// With `spares_suppliers`, the steps from which a foreach computes its values do not count.
+const model::step* repeated_source(const step_memory& mem, std::int64_t run_id,
+                                   bool spares_suppliers) {
+  const auto& workflow = *mem.run->workflow;
+  const auto& steps = workflow.workflow.steps;
+  auto sources = repeated_since(run_id, *mem.run)
+                 & ancestors_of(workflow.dag, step_set::of(mem.position()));
+  auto references = params::step_references(mem.definition());
+  const auto order = spares_suppliers && sources.any() ? parents_first(workflow.dag)
+                                                       : std::vector<std::size_t>{};
+  for (auto at = order.rbegin(); at != order.rend(); ++at)
+    if (sources[*at]
+        && (reads_output(references, steps[*at].id) || references.contains(steps[*at].id))) {
+      sources = sources - step_set::of(*at);
+      references.merge(references_with_fetched_loops(steps, workflow.dag, *at));
+    }
+  for (const auto at : sources)
+    if (!contains_approval(steps[at]) && (workflow.rules || !steps[at].generated.value_or(false)))
+      return &steps[at];
+  return nullptr;
+}
+
+/// Why work that the runs below the step have finished, and would not review, is outdated.
+work_change change_of_closed_work(const step_memory& mem, const step_state& attempt,
+                                  const run_difference& since, bool finished) {
+  const auto& step = mem.definition();
+  const auto* old = since.definition_of(step.id);
+  const auto inputs = changed_step_inputs(since, *mem.run);
+  if (const auto& loop = attempt.repeat;
+      loop && old && (loop->last > 1 || loop->last_status == model::run_status::succeeded))
+    return change_in_body(*old, step, inputs, mem.run->review());
+  return finished && !step.steps ? change_of_step(old, step, inputs, mem.run->review())
+                                 : work_change{};
+}
+
 } // namespace
 
 bool changes_run_below(const run_context& run, const std::optional<step_again>& own,
@@ -229,17 +270,15 @@ result<model::param_map> load_attempt_params(entity_id step, const earlier_attem
 result<std::string> reason_to_start_over(const step_memory& mem, const earlier_attempt& before,
                                          const row_reader& reader) {
   const auto& definition = mem.definition();
-  // If the earlier attempt has finished all its work, continuing it would run nothing. Then a
-  // change of the body or of an inherited param is a reason to start over too.
+  // If the earlier attempt has finished all its work, continuing it would run nothing.
   const auto finished = has_nothing_left(before.state) && !targets_runs_below(mem)
                         && !only_asks_again(*mem.run, mem.id.step_id);
   if (finished && before.state.state.status == model::step_status::succeeded
       && names_step(*mem.run, mem.state.again, mem.id.step_id))
     return std::string{"The step runs from the beginning, because it had succeeded and the restart "
                        "names it."};
-  if (mem.run->workflow->rules)
-    if (const auto* repeated = repeated_upstream_step(*mem.run, mem.position(), before.run_id))
-      return start_over_because(mem, "step [" + repeated->id + "] has run again");
+  if (mem.run->review().keeps(mem.id.step_id))
+    return std::string{};
   const auto is_outdated
     = TUTTI_TRY(is_outdated_since(*mem.run, definition, before.run_id, reader));
   if (is_outdated)
@@ -249,22 +288,36 @@ result<std::string> reason_to_start_over(const step_memory& mem, const earlier_a
   const auto& own = mem.params ? *mem.params : none;
   auto differing = differing_step_params(mem, old, own);
   differing.merge(regained_outputs(mem, before, old, own));
-  if (differing.empty() && !finished)
-    return std::string{};
-  auto changes = TUTTI_TRY(changes_since(mem, before.run_id, reader));
-  if (finished && changes.definition_of(definition.id)->steps != definition.steps)
-    return std::string{"The step runs from the beginning, because its body has changed."};
+  const auto changes = TUTTI_TRY(changes_since(mem, before.run_id, reader));
   auto changed = without_volatile(std::move(differing), mem, before, old, own, changes.params);
-  const auto inherits = definition.type != model::step_type::template_
-                        && !definition.explicit_params.value_or(false);
-  if (finished && inherits)
-    changed.merge(changes.params);
-  if (definition.type == model::step_type::foreach)
+  const auto is_foreach = definition.type == model::step_type::foreach;
+  if (is_foreach)
     erase_foreach_values(changed, definition, own);
-  if (changed.empty())
+  if (!changed.empty())
+    return "The step runs from the beginning, because its params [" + name_list(changed)
+           + "] have changed.";
+  // A supplier that has changed may also have written other files for the same values.
+  const auto spares_suppliers = is_foreach && !finished && !mem.run->workflow->rules
+                                && (has_fingerprint(definition) || changes.summary.empty());
+  if (const auto* repeated = repeated_source(mem, before.run_id, spares_suppliers))
+    return start_over_because(mem, "step [" + repeated->id + "] has run again");
+  const auto change = before.run_id == mem.id.run_id
+                        ? work_change{}
+                        : change_of_closed_work(mem, before.state, changes, finished);
+  return change ? start_over_because(mem, change.cause) : std::string{};
+}
+
+result<std::string> reason_to_review_iterations(const step_memory& mem,
+                                                const earlier_attempt& before,
+                                                const row_reader& reader) {
+  const auto since = TUTTI_TRY(changes_since(mem, before.run_id, reader));
+  const auto* old = since.definition_of(mem.id.step_id);
+  if (old == nullptr || before.run_id == mem.id.run_id)
     return std::string{};
-  return "The step runs from the beginning, because its params [" + name_list(changed)
-         + "] have changed.";
+  const auto change = change_in_body(*old, mem.definition(), changed_step_inputs(since, *mem.run),
+                                     mem.run->review());
+  return change ? "All iterations repeat their outdated steps, because " + change.cause + "."
+                : std::string{};
 }
 
 bool restarts_failed_calls(const step_memory& driver) {
@@ -275,11 +328,19 @@ std::string reason_to_discard_calls(const step_memory& driver, const earlier_att
                                     const run_difference& since) {
   if (before.state.state.status == model::step_status::succeeded && !restarts_failed_calls(driver))
     return "the step had succeeded";
+  const auto& review = driver.run->review();
+  if (review.keeps(driver.id.step_id))
+    return {};
   if (const auto* step = repeated_upstream_step(*driver.run, driver.position(), before.run_id,
                                                 true))
     return "step [" + step->id + "] has run again";
   const auto changed = changed_arguments(since);
-  return changed.empty() ? "" : "the params [" + name_list(changed) + "] have changed";
+  if (!changed.empty())
+    return "the params [" + name_list(changed) + "] have changed";
+  const auto* old = since.definition_of(driver.id.step_id);
+  return old != nullptr && before.run_id != driver.id.run_id
+           ? change_of_files(*old, driver.definition(), review).cause
+           : "";
 }
 
 params::reference_set changed_arguments(const run_difference& since) {

@@ -31,7 +31,13 @@ result<std::string> start_over_because(const step_memory& mem, const std::string
 result<std::string> reason_to_start_over(const step_memory& mem, const earlier_attempt& before,
                                          const row_reader& reader);
 
-/// The same for the calls of a dynamic step, as a clause.
+/// Why a foreach that continues `before` must launch its successful iterations again, as a sentence
+/// for its timeline. Empty if none of their steps is outdated.
+result<std::string> reason_to_review_iterations(const step_memory& mem,
+                                                const earlier_attempt& before,
+                                                const row_reader& reader);
+
+/// Like `reason_to_start_over`, for the calls of a dynamic step, as a clause.
 std::string reason_to_discard_calls(const step_memory& driver, const earlier_attempt& before,
                                     const run_difference& since);
 

@@ -47,20 +47,6 @@ status take_version(run_spec& next, const restart_instance& request) {
                                   + next.workflow_id + "] does not have it"};
 }
 
-params::reference_set changed_defaults(const run_spec& next, const model::workflow& from,
-                                       const model::workflow& to) {
-  if (!from.params || !to.params)
-    return {};
-  const auto* overrides
-    = next.restart && next.restart->restart_params ? &*next.restart->restart_params : nullptr;
-  auto out = withdrawn_inputs(*from.params, *to.params);
-  std::erase_if(out, [&](const auto& name) {
-    return !to.params->contains(name) || was_given(next.params.find(name))
-           || next.run_params.contains(name) || (overrides != nullptr && overrides->contains(name));
-  });
-  return out;
-}
-
 model::param_map params_for_version(const model::param_map& values, const model::workflow& from,
                                     const model::workflow& to) {
   const auto before = from.params.value_or(model::param_map{});

@@ -13,11 +13,6 @@ namespace tutti::engine {
 /// Sets the version of the next run. Errors: bad_request (that version lacks the step to restart).
 status take_version(run_spec& next, const restart_instance& request);
 
-/// The params whose default differs between the versions, and applies to the next run. The `params`
-/// of `next` are still those of the run before.
-params::reference_set changed_defaults(const run_spec& next, const model::workflow& from,
-                                       const model::workflow& to);
-
 /// The params that the next run starts with. A value stays if a start or restart has set it, or if
 /// neither its definition nor any param that the definition refers to has changed.
 model::param_map params_for_version(const model::param_map& values, const model::workflow& from,

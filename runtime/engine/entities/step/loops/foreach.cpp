@@ -147,7 +147,10 @@ status continue_foreach(foreach_state& loop, const step_memory& mem, const surro
   if (!renews)
     return renews.error();
   loop.renewal_run_id = *renews ? mem.id.run_id : earlier.renewal_run_id;
-  if (*renews) {
+  const auto review = TUTTI_TRY(reason_to_review_iterations(mem, **before, reader));
+  if (!review.empty())
+    note += (note.empty() ? "" : " ") + review;
+  if (*renews || !review.empty()) {
     *changed = set_union(*changed, std::exchange(earlier.succeeded, {}));
     earlier.with_errors = {};
   }

@@ -9,6 +9,7 @@
 #include "runtime/engine/rules/params/param_rules.hpp"
 #include "runtime/engine/rules/params/param_schema.hpp"
 #include "runtime/engine/rules/params/supplied_params.hpp"
+#include "runtime/engine/rules/restart/changed_work.hpp"
 #include "runtime/engine/state/alerting_owner.hpp"
 #include "runtime/engine/state/earlier_runs.hpp"
 #include "runtime/engine/state/resets.hpp"
@@ -104,6 +105,8 @@ loop_spec make_loop_spec(const step_memory& mem, const std::string& inline_id,
   spec.interval = run.interval();
   spec.signals = run.signals();
   spec.versions = run.versions();
+  if (mem.state.again || !model::is_fresh(run.policy()))
+    spec.review = review_below(run.review(), definition, named);
   return spec;
 }
 

@@ -46,6 +46,7 @@ void restart_draft::withdraw() {
     return;
   results = matching_results;
   starts = diff.ordinary.where([&](auto at) { return !is_complete(at); });
+  decision.changed = {};
   decision.spec.asked_again.clear();
   keep_downstream_results();
 }
@@ -68,7 +69,9 @@ run_ptr restart_draft::store() {
   decision.with_results
     = diff.ordinary.where([&](auto at) { return spec.partial && has_result(at); });
   const auto root = step_set::of(named);
-  decision.requested = root.any() ? root | descendants_of(graph, root) : decision.in_dag;
+  decision.requested = root.any()
+                         ? root | descendants_of(graph, root | decision.changed) | decision.changed
+                         : decision.in_dag;
   invariant(!(starts - decision.in_dag).any(), "a run has the steps that its restart starts");
   return run;
 }

@@ -3,6 +3,7 @@
 #include "runtime/base/invariant.hpp"
 #include "runtime/engine/definition/rule_graph.hpp"
 #include "runtime/engine/rules/graph/restart_path.hpp"
+#include "runtime/engine/state/fingerprint.hpp"
 #include "runtime/model/rules/settings.hpp"
 
 #include <algorithm>
@@ -45,6 +46,22 @@ void run_remaining_steps(restart_draft& draft) {
     draft.start(at, plan_reason::torn_down, "Its teardown has run, and a step that runs needs it.");
   draft.decision.has_work = draft.starts.any();
   draft.store();
+}
+
+status check_named_branch(restart_draft& draft) {
+  const auto named = draft.named;
+  if (named == compiled_workflow::npos || !draft.is_unselected(named)
+      || !has_fingerprint(draft.steps[named]) || draft.next.spec.single_step)
+    return unit{};
+  // In place of that result, the step would get a zero.
+  for (const auto at : draft.diff.ordinary)
+    if (draft.is_unselected(at)
+        && reads_output(draft.diff.steps[named].own_references, draft.id(at)))
+      return draft.reject(named,
+                          "Cannot restart step [{}]: it reads step [{}], whose branch was not "
+                          "taken. Restart the run from the beginning.",
+                          draft.id(named), draft.id(at));
+  return unit{};
 }
 
 step_set torn_down_setups(const compiled_workflow& workflow,

@@ -10,6 +10,9 @@ status run_repeated_steps(restart_draft& draft);
 /// Starts the incomplete steps and the named one, with the setups that they need.
 void run_remaining_steps(restart_draft& draft);
 
+/// Rejects the restart of a Python step that reads a result of a branch that was not taken.
+status check_named_branch(restart_draft& draft);
+
 /// The setups that `first` and the steps after it need, and whose teardown has run. A teardown that
 /// has failed counts too, because it may have removed a part.
 step_set torn_down_setups(const compiled_workflow& workflow,

@@ -33,11 +33,13 @@ public:
   }
 
 private:
+  bool is_kept_by_user(std::size_t at) const { return draft_.next.review().keeps(draft_.id(at)); }
+
   /// The complete steps whose call has changed. An UNSATISFIED step has no result to discard: its
   /// transitions decide whether it runs.
   step_set replaced_results() const {
-    return (diff_.other_calls | diff_.with_new_defaults).where([&](auto at) {
-      return draft_.is_complete(at) && !draft_.is_unsatisfied(at);
+    return diff_.other_calls.where([&](auto at) {
+      return draft_.is_complete(at) && !draft_.is_unsatisfied(at) && !is_kept_by_user(at);
     });
   }
 
@@ -77,7 +79,8 @@ private:
     for (const auto at : draft_.order) {
       if (!has_fingerprint(steps_[at]))
         continue;
-      const auto is_outdated = !lost[at] && draft_.has_result(at) && follows_any(at, new_calls);
+      const auto is_outdated = !lost[at] && draft_.has_result(at) && !is_kept_by_user(at)
+                               && follows_any(at, new_calls);
       if (is_outdated && !draft_.is_unsatisfied(at))
         outdated.add(at);
       if (!steps_[at].generated.value_or(false)
@@ -89,15 +92,13 @@ private:
     return outdated;
   }
 
-  /// Whether the work that the step has done comes after one of the calls, or a new default.
+  /// Whether the work that the step has done comes after one of the calls.
   bool follows_any(std::size_t at, const step_set& calls) const {
     const auto upstream = calls.any() ? calls & ancestors_of(draft_.graph, step_set::of(at))
                                       : calls;
     if (draft_.is_complete(at))
       return upstream.any();
-    return has_runs_below(steps_[at].type)
-           && ((upstream - item_suppliers(at)).any()
-               || params::refers_to_any(diff_.steps[at].body_references, diff_.new_defaults));
+    return has_runs_below(steps_[at].type) && (upstream - item_suppliers(at)).any();
   }
 
   /// The steps from which a foreach computes its items. An incomplete foreach compares its items
