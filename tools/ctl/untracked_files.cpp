@@ -18,15 +18,6 @@ namespace tutti::ctl {
 
 namespace {
 
-result<bool> is_shared_server(const server_link& link) {
-  const auto node = link.get("/api/v3/node");
-  if (!node && node.error().code != ec::forbidden)
-    return node.error();
-  return !node
-         || text_of(*node, "private_to")
-              != std::to_string(::geteuid()) + "@" + worker::read_boot_id();
-}
-
 // NOLINTNEXTLINE(misc-no-recursion): the depth of a document is limited
 void collect_file_settings(const dsl::node& tree, std::string_view key,
                            std::vector<std::string>& values) {
@@ -62,6 +53,15 @@ std::string summarized_files(const std::vector<std::string>& names) {
 }
 
 } // namespace
+
+result<bool> is_shared_server(const server_link& link) {
+  const auto node = link.get("/api/v3/node");
+  if (!node && node.error().code != ec::forbidden)
+    return node.error();
+  return !node
+         || text_of(*node, "private_to")
+              != std::to_string(::geteuid()) + "@" + worker::read_boot_id();
+}
 
 files::bundle_target bundle_target_of(const invocation& call) {
   if (!call.is_dev_server && !call.has_own_node && !call.around.variables(dev_push_variable))

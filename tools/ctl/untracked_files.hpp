@@ -14,6 +14,9 @@
 /// Keeps the files that nobody has tracked or named from the other users of a server.
 namespace tutti::ctl {
 
+/// False only for a server that is private to this account on this machine.
+result<bool> is_shared_server(const server_link& link);
+
 files::bundle_target bundle_target_of(const invocation& call);
 
 /// The files that a YAML definition names, relative to its bundle `root`: itself, and the values

@@ -1,10 +1,12 @@
 #include "tools/ctl/actions/run_request.hpp"
 
+#include "runtime/base/shell_word.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "tools/ctl/actions/delayed_starts.hpp"
 #include "tools/ctl/actions/file_params.hpp"
 #include "tools/ctl/actions/param_warnings.hpp"
 #include "tools/ctl/actions/push.hpp"
+#include "tools/ctl/actions/run_protection.hpp"
 #include "tools/ctl/dev/notices.hpp"
 #include "tools/ctl/project/personal_environment.hpp"
 #include "tools/ctl/python_export.hpp"
@@ -31,6 +33,22 @@ exit_code use_personal_environment(invocation& call, run_request& request,
       return report_load_error(call, definitions.error());
     request.definitions = std::move(*definitions);
   }
+  return exit_code::ok;
+}
+
+exit_code protect_loose_workflow(const invocation& call, run_request& request) {
+  const auto reason = reason_against_push(call, request.definitions);
+  if (!reason)
+    return report(call, reason.error());
+  if (reason->empty())
+    return exit_code::ok;
+  const auto& argument = call.given.words.front();
+  const auto rule = argument + " runs as a trial, because " + *reason;
+  const auto remedy = "deploy it, run: tutti push " + shell_operand(argument);
+  if (call.given.has("version") || call.given.switched_off.contains("trial"))
+    return report_usage(call, rule + "; to " + remedy);
+  call.err() << "tutti: " << one_line(rule + ". To " + remedy) << "\n";
+  request.is_trial = true;
   return exit_code::ok;
 }
 
@@ -102,9 +120,11 @@ exit_code protect_production(invocation& call, run_request& request) {
     return exit_code::ok;
   const auto argument = call.given.words.front();
   const auto project = project_around(python_file_of(argument).value_or(argument));
+  if ((!project || !*project) && request.is_trial)
+    return exit_code::ok;
   if (!project || !*project)
-    return project || request.is_trial ? exit_code::ok
-                                       : report_usage(call, project.error().message);
+    return project ? protect_loose_workflow(call, request)
+                   : report_usage(call, project.error().message);
   const auto& settings = (*project)->settings;
   const auto rule = argument + " is in the project " + settings.name + ", so it runs as a trial";
   if (!request.is_trial && (call.given.has("version") || call.given.switched_off.contains("trial")))

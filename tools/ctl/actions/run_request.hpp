@@ -29,7 +29,7 @@ result<run_request> read_run_request(const invocation& call);
 /// Reads `-p` with the types of the workflow, and hints at names that it does not know.
 status take_run_params(const invocation& call, run_request& request, const json_value& workflow);
 
-/// Trying out a file of a project must not replace the version that production runs.
+/// Trying out a file must not replace a version that a trigger starts or that others rely on.
 exit_code protect_production(invocation& call, run_request& request);
 
 } // namespace tutti::ctl
