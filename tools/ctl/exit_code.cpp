@@ -35,7 +35,7 @@ exit_code exit_code_of_error(ec code) {
 std::string_view exit_code_help() {
   return "Exit codes:\n"
          "  0    success; an awaited run SUCCEEDED\n"
-         "  1    the run finished as FAILED, STOPPED or TIMED_OUT\n"
+         "  1    the run did not succeed, or a part of the requested work was not done\n"
          "  2    invalid command line\n"
          "  3    the server is unreachable\n"
          "  4    rejected: an invalid definition, an unknown id, or a disallowed action\n"

@@ -96,9 +96,21 @@ std::string bulk_plan_advice(const invocation& call, const json_value& plan) {
   return advice + option;
 }
 
+/// Whether a restart has skipped a run that the user has named, and that nothing else restarts.
+bool omits_named_run(const invocation& call, const json_value& action) {
+  return text_of(action, "action") == "RESTART" && !call.given.words.empty()
+         && std::ranges::any_of(elements_of(action, "items"), [](const json_value& item) {
+              const auto reason = text_of(item, "reason");
+              return text_of(item, "state") == "skipped" && reason != "already_applied"
+                     && reason != "already_restarted" && reason != "restarts_with_parent";
+            });
+}
+
 exit_code submit_bulk_action(const invocation& call, boost::json::object body) {
   if (call.given.has("version"))
     body["version"] = call.given.text("version");
+  if (const auto kept = call.given.all("keep"); !kept.empty())
+    body["keep"] = boost::json::array(kept.begin(), kept.end());
   const auto is_preview = call.given.has("dry-run")
                           || (has_bulk_filters(call) && !call.given.has("yes")
                               && !call.given.has("plan"));
@@ -173,7 +185,8 @@ exit_code print_bulk_action(const invocation& call, json_value action, bool is_n
     return report(call, current.error(), "tutti bulk show " + id);
   print(call, *current, bulk_action_page(*current, call.how));
   const auto& counts = member(*current, "counts");
-  const auto is_incomplete = number_of(counts, "failed") + number_of(counts, "cancelled") > 0;
+  const auto is_incomplete = number_of(counts, "failed") + number_of(counts, "cancelled") > 0
+                             || (is_new && omits_named_run(call, *current));
   return (is_new || waits) && is_incomplete ? exit_code::run_failed : exit_code::ok;
 }
 

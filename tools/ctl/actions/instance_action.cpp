@@ -38,6 +38,14 @@ std::string instance_action_page(const json_value& answer, const look& how) {
   return text + (said.empty() ? "" : "  " + one_line(said)) + "\n";
 }
 
+exit_code exit_code_of_start(const invocation& call, const json_value& response) {
+  if (text_of(response, "status") != "STOPPED")
+    return exit_code::ok;
+  call.err() << "tutti: no step has run. The workflow's run strategy has stopped this run, because "
+                "another run is not finished. Try again after that run\n";
+  return exit_code::run_failed;
+}
+
 exit_code end_instance(const invocation& call, std::string_view action) {
   if (call.given.has("all"))
     return act_on_all_runs(call, action);

@@ -20,4 +20,8 @@ std::string instance_action_page(const json_value& answer, const look& how);
 /// `stop` or `kill`, of an instance, a step or all runs.
 exit_code end_instance(const invocation& call, std::string_view action);
 
+/// For the response to a start or restart: `run_failed`, with a message, if the run strategy has
+/// stopped the new run.
+exit_code exit_code_of_start(const invocation& call, const json_value& response);
+
 } // namespace tutti::ctl

@@ -143,6 +143,7 @@ exit_code restart_chosen_iterations(const invocation& call, const step_place& lo
     body["restart_policy"] = "RESTART_FROM_BEGINNING";
   if (call.given.has("version"))
     body["version"] = call.given.text("version");
+  add_restart_review(call, loop.step, body);
   const auto answer = send_action(call, "POST", loop.path() + "/actions/restart", compact(body));
   if (!answer)
     return report(call, answer.error(), "tutti run errors '" + loop.shown + "'");
@@ -151,8 +152,7 @@ exit_code restart_chosen_iterations(const invocation& call, const step_place& lo
   const auto count = number_of(*answer, "restarted");
   const auto instance = loop.shown.substr(0,
                                           loop.shown.find_first_of("./", loop.shown.find('/') + 1));
-  for (const auto& warning : elements_of(*answer, "warnings"))
-    call.err() << "Warning: " << one_line(std::string{warning.as_string()}) << "\n";
+  print_restart_notes(call, *answer);
   if (!call.given.has("version"))
     tell_newer_version(call, *answer);
   const auto is_dynamic = member(*answer, "is_dynamic") == true;
@@ -163,7 +163,11 @@ exit_code restart_chosen_iterations(const invocation& call, const step_place& lo
         count == 0 ? "nothing restarted: " + nothing + "\n"
                    : "restarted " + counted(count, is_dynamic ? "call" : "iteration") + " of "
                        + loop.shown + "\nNext: tutti run watch " + instance + "\n");
-  return exit_code::ok;
+  // A filter for failures may match nothing. Iterations that the user has named must restart.
+  return count == 0 && call.given.has("where") && !call.given.has("failed")
+             && !call.given.has("status") && !call.given.has("cause")
+           ? exit_code::refused
+           : exit_code::ok;
 }
 
 // -- which form is meant --------------------------------------------------------------------------

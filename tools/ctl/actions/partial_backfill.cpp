@@ -6,6 +6,7 @@
 #include "tools/ctl/api/bulk_actions.hpp"
 #include "tools/ctl/api/request_pacer.hpp"
 #include "tools/ctl/output/bulk_pages.hpp"
+#include "tools/ctl/output/pages.hpp"
 
 #include <algorithm>
 #include <sstream>
@@ -40,13 +41,17 @@ boost::json::object partial_backfill_body(const invocation& call) {
     states.emplace_back("succeeded");
   if (args.has("restart-failed"))
     states.emplace_back("failed");
-  return {{"action", "restart"},
-          {"backfill", boost::json::object{{"workflow_id", args.words.front()},
-                                           {"steps", listed_flag_values(call, "step")},
-                                           {"from", args.text("from")},
-                                           {"to", args.text("to")},
-                                           {"states", states},
-                                           {"name", args.text("name")}}}};
+  boost::json::object body{{"action", "restart"},
+                           {"backfill",
+                            boost::json::object{{"workflow_id", args.words.front()},
+                                                {"steps", listed_flag_values(call, "step")},
+                                                {"from", args.text("from")},
+                                                {"to", args.text("to")},
+                                                {"states", states},
+                                                {"name", args.text("name")}}}};
+  if (args.has("keep"))
+    body["keep"] = listed_flag_values(call, "keep");
+  return body;
 }
 
 /// The run that recomputes the steps for an item, in this backfill or an earlier one; 0 if none.
@@ -63,6 +68,8 @@ result<std::vector<std::string>> await_recomputed_runs(const server_link& link,
   std::vector<std::string> unsuccessful;
   for (const auto& item : elements_of(action, "items")) {
     const auto run = recomputing_run(item);
+    if (run == 0 && text_of(item, "state") == "skipped")
+      unsuccessful.push_back(one_line(run_label(item) + " was skipped: " + message_of(item)));
     if (run == 0)
       continue;
     const auto id = text_of(item, "workflow_id");
@@ -109,17 +116,30 @@ exit_code request_partial_backfill(const invocation& call) {
   if (!plan)
     return report(call, plan.error());
   const auto has_work = is_of_steps ? number_of(*plan, "item_count") > 0 : has_rerun_work(*plan);
+  // With --only, the user has chosen the dates.
+  const auto omitted = call.given.has("only") || call.given.has("dry-run")
+                         ? 0
+                         : number_of(*plan, "omitted_date_count");
+  const auto unless_omitted = [&](exit_code code) {
+    if (omitted == 0 || code != exit_code::ok)
+      return code;
+    call.err() << "tutti: the backfill leaves out " << counted(omitted, "date")
+               << " of the range. To select only the dates with a successful run, add --only "
+                  "succeeded\n";
+    return exit_code::run_failed;
+  };
   if (call.given.has("dry-run") || !has_work) {
     print(call, *plan,
           is_of_steps ? bulk_plan_page(*plan, call.how) : rerun_plan_page(call, *plan));
-    return exit_code::ok;
+    return unless_omitted(exit_code::ok);
   }
   call.err() << bulk_plan_notes(*plan);
   auto action = post_bulk_action(link, body);
   if (!action)
     return report(call, action.error());
-  return is_of_steps && call.given.has("wait") ? await_step_backfill(call, std::move(*action))
-                                               : print_bulk_action(call, std::move(*action), true);
+  return unless_omitted(is_of_steps && call.given.has("wait")
+                          ? await_step_backfill(call, std::move(*action))
+                          : print_bulk_action(call, std::move(*action), true));
 }
 
 } // namespace tutti::ctl

@@ -1,5 +1,6 @@
 #include "tools/ctl/actions/restart_request.hpp"
 
+#include "actors/http/utf8.hpp"
 #include "tools/ctl/actions/file_params.hpp"
 #include "tools/ctl/actions/param_warnings.hpp"
 #include "tools/ctl/actions/planned.hpp"
@@ -15,8 +16,8 @@
 // Builds and sends the request of `tutti restart`. Params on the command line are text, so they are
 // converted to the types that the target declares. A restart keeps the version of the original run,
 // which surprises a user who has just pushed a fix. So unless `--version` was given, the command
-// says when a newer version or deployment exists. For a run in place, it also warns about files
-// that have changed since the run.
+// says when a newer version or deployment exists. For a run in place, it also tells the server
+// which files have changed since the run.
 namespace tutti::ctl {
 
 namespace {
@@ -74,34 +75,37 @@ void report_newer_deployment(const invocation& call, const json_value& restarted
                << ", restart with --version active\n";
 }
 
-/// Empty unless the run was in place, has results that a restart can keep, and files have changed
-/// since its end. The server cannot warn about that, because it does not know those files.
-std::string changed_files_warning(const invocation& call, const address& target) {
+/// Empty unless the run was in place and has finished. The server does not know those files.
+std::vector<std::string> files_changed_since_run(const invocation& call, const address& target) {
+  constexpr std::size_t listed_max = 100;
   const auto directory = in_place_directory(call);
   if (!call.is_dev_server || directory.empty() || call.given.has("from-beginning"))
     return {};
   const auto run = latest_run(call.link(), target);
   const auto response = run ? call.link().get(run->path() + "/progress") : run.error();
-  if (!response)
-    return {}; // The restart reports the error.
-  const auto progress = read_progress(*response);
-  const auto has_results = [&](const step_progress& step) {
-    return step.id != target.step_id
-           && (step.status == "SUCCEEDED" || step.loop || !step.calls.is_null());
-  };
-  if (progress.end_ms == 0 || std::ranges::none_of(progress.steps, has_results))
-    return {};
-  const auto files = changed_data_files(directory, progress.end_ms);
-  if (files.empty())
-    return {};
-  return files.front()
-         + (files.size() > 1 ? " and " + counted(std::ssize(files) - 1, "other file") + " have"
-                             : " has")
-         + " changed since the run. A completed step keeps its result, even if it has read the old "
-           "content. To run such a step again, name it in a restart, or add --from-beginning";
+  // The restart reports an error.
+  const auto end_ms = response ? read_progress(*response).end_ms : 0;
+  auto files = end_ms == 0 ? std::vector<std::string>{} : changed_input_files(directory, end_ms);
+  std::erase_if(files, [](const std::string& name) { return !http::is_utf8(name); });
+  // Python steps ignore Python files, so those must not displace the others.
+  std::ranges::stable_partition(files, [](const auto& name) { return !name.ends_with(".py"); });
+  files.resize(std::min(files.size(), listed_max));
+  return files;
 }
 
 } // namespace
+
+void add_restart_review(const invocation& call, const address& target, boost::json::object& body) {
+  if (const auto kept = call.given.all("keep"); !kept.empty())
+    body["keep"] = boost::json::array(kept.begin(), kept.end());
+  if (const auto files = files_changed_since_run(call, target); !files.empty())
+    body["changed_files"] = boost::json::array(files.begin(), files.end());
+}
+
+void print_restart_notes(const invocation& call, const json_value& restarted) {
+  for (const auto& note : strings_of(restarted, "warnings"))
+    call.err() << "Note: " << one_line(note) << "\n";
+}
 
 void tell_newer_version(const invocation& call, const json_value& restarted) {
   const auto id = text_of(restarted, "workflow_id");
@@ -145,16 +149,13 @@ result<json_value> send_restart(const invocation& call, const address& target) {
   std::string query = of_step ? "?any_state=true" : "";
   if (sets_params(call.given))
     query += of_step ? "&validate=true" : "?validate=true";
-  const auto files_warning = changed_files_warning(call, target);
+  add_restart_review(call, target, body);
   auto answer = send_action(call, "POST",
                             (of_step ? step_path(target) : instance) + "/actions/restart" + query,
                             boost::json::serialize(body));
   if (!answer || is_plan(*answer))
     return answer;
-  for (const auto& warning : elements_of(*answer, "warnings"))
-    call.err() << "Warning: " << one_line(std::string{warning.as_string()}) << "\n";
-  if (!files_warning.empty())
-    call.err() << "Warning: " << one_line(files_warning) << "\n";
+  print_restart_notes(call, *answer);
   if (!call.given.has("version"))
     tell_newer_version(call, *answer);
   return answer;

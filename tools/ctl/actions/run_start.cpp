@@ -3,6 +3,7 @@
 #include "runtime/dsl/project_calendars.hpp"
 #include "tools/ctl/actions/delayed_starts.hpp"
 #include "tools/ctl/actions/file_params.hpp"
+#include "tools/ctl/actions/instance_action.hpp"
 #include "tools/ctl/actions/param_warnings.hpp"
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/actions/run_date.hpp"
@@ -178,7 +179,7 @@ exit_code start_and_wait(const invocation& call, run_request& request, const ser
           "started " + run_text(id, run.instance_id, run.run_id)
             + "\nWeb UI: " + web_url(call, {id, run.instance_id, {}}) + "\nNext: tutti run watch "
             + run_operands({id, run.instance_id}) + "\n");
-    return exit_code::ok;
+    return exit_code_of_start(call, *answer);
   }
   return wait_and_download(call, request, link, run, node);
 }

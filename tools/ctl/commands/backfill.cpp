@@ -31,28 +31,29 @@ namespace tutti::ctl {
 namespace {
 
 std::vector<flag> backfill_flags() {
-  return {{"from", 0, "TIME", "the first day, 2026-01-01, or time, 2026-01-01T06:00"},
-          {"to", 0, "TIME", "the last day or time, inclusive"},
-          {"timezone", 0, "ZONE", "time zone of --from and --to; default: the schedule's, or UTC"},
-          {"daily", 0, "", "start one run per day, regardless of the schedule"},
-          {"by-run-time", 0, "", "select by RUN_TS, even with backfill_by_interval_start"},
-          {"param", 'p', "NAME=VALUE", "set a param of all runs; can be repeated"},
-          literal_flag,
-          {"name", 0, "TEXT", "start a separate backfill, which reruns completed times"},
-          {"step", 0, "STEP",
-           "run only this step and its downstream steps, in the existing runs; can be repeated"},
-          {"only", 0, "STATES",
-           "run only the dates that are failed, stale or missing, as in "
-           "--only failed,stale"},
-          {"concurrency", 0, "N", "at most N runs at a time; above 1 needs run_strategy: parallel"},
-          {"dry-run", 0, "", "only show what is done, running and missing"},
-          {"restart-failed", 0, "",
-           "also restart failed and stopped runs, with the active version"},
-          {"wait", 'w', "", "wait until all runs have finished; exit with 1 unless all succeeded"},
-          {"list", 0, "", "list the backfills of the workflow"},
-          {"show", 0, "NUMBER", "show one backfill with the result of each time"},
-          {"stop", 0, "NUMBER", "stop the runs of one backfill, and no others"},
-          {"resume", 0, "NUMBER", "continue the stopped times of one backfill"}};
+  return {
+    {"from", 0, "TIME", "the first day, 2026-01-01, or time, 2026-01-01T06:00"},
+    {"to", 0, "TIME", "the last day or time, inclusive"},
+    {"timezone", 0, "ZONE", "time zone of --from and --to; default: the schedule's, or UTC"},
+    {"daily", 0, "", "start one run per day, regardless of the schedule"},
+    {"by-run-time", 0, "", "select by RUN_TS, even with backfill_by_interval_start"},
+    {"param", 'p', "NAME=VALUE", "set a param of all runs; can be repeated"},
+    literal_flag,
+    {"name", 0, "TEXT", "start a separate backfill, which reruns completed times"},
+    {"step", 0, "STEP",
+     "run only this step and its downstream steps, in the existing runs; can be repeated"},
+    {"keep", 0, "STEP", "with --step: keep this step although it is outdated; can be repeated"},
+    {"only", 0, "STATES",
+     "run only the dates that are failed, stale or missing, as in "
+     "--only failed,stale"},
+    {"concurrency", 0, "N", "at most N runs at a time; above 1 needs run_strategy: parallel"},
+    {"dry-run", 0, "", "only show what is done, running and missing"},
+    {"restart-failed", 0, "", "also restart failed and stopped runs, with the active version"},
+    {"wait", 'w', "", "wait until all runs have finished; exit with 1 unless all succeeded"},
+    {"list", 0, "", "list the backfills of the workflow"},
+    {"show", 0, "NUMBER", "show one backfill with the result of each time"},
+    {"stop", 0, "NUMBER", "stop the runs of one backfill, and no others"},
+    {"resume", 0, "NUMBER", "continue the stopped times of one backfill"}};
 }
 
 using backfill_reader = std::function<result<json_value>()>;
@@ -362,11 +363,11 @@ exit_code act_on_backfill(const invocation& call, const std::string& action) {
 
 exit_code backfill_part_of_range(const invocation& call) {
   const auto& args = call.given;
-  const auto flags
-    = args.has("step")
-        ? check_backfill_flags(args, "step",
-                               {"from", "to", "only", "name", "restart-failed", "dry-run", "wait"})
-        : check_backfill_flags(args, "only", {"from", "to", "dry-run", "wait"});
+  const auto flags = args.has("step")
+                       ? check_backfill_flags(args, "step",
+                                              {"from", "to", "only", "keep", "name",
+                                               "restart-failed", "dry-run", "wait"})
+                       : check_backfill_flags(args, "only", {"from", "to", "dry-run", "wait"});
   if (!flags)
     return report_usage(call, flags.error().message);
   if (const auto range = check_backfill_range(args); !range)
@@ -380,6 +381,8 @@ exit_code handle_backfill(const invocation& call) {
   for (const auto* action : {"show", "stop", "resume"})
     if (call.given.has(action))
       return act_on_backfill(call, action);
+  if (call.given.has("keep") && !call.given.has("step"))
+    return report_usage(call, "--keep requires --step");
   return call.given.has("step") || call.given.has("only") ? backfill_part_of_range(call)
                                                           : backfill_range(call);
 }

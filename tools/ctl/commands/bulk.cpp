@@ -83,13 +83,16 @@ command bulk_command() {
   const flag since{"since", 0, "TIME", "failed since: 12h, 2026-12-03; 24h by default"};
   const flag until{"until", 0, "TIME", "failed before"};
   const flag version{"version", 0, "V", "use this version: a number, latest, active or default"};
+  const flag keep{"keep", 0, "STEP",
+                  "keep this finished step although it is outdated; can be repeated"};
   return {
     .name = "bulk",
     .summary = "restart, stop or acknowledge many runs, and follow the result",
     .help
     = "  The server stores the action, and continues it if you close the terminal. RUN is\n"
       "  written as orders/7 or orders/7.2. With filters in place of runs, the command only shows\n"
-      "  the plan, unless you add --plan or --yes. The exit code is 1 if an item has failed.\n",
+      "  the plan, unless you add --plan or --yes. The exit code is 1 if an item has failed,\n"
+      "  or if a run that you name is not restarted.\n",
     .examples = "  tutti bulk restart orders/12 orders/13 --version active\n"
                 "  tutti bulk restart --tag warehouse --since 6h\n"
                 "  tutti bulk show 4 --wait\n",
@@ -109,7 +112,7 @@ command bulk_command() {
         .arguments = {"NUMBER", 1, 1},
         .run = cancel_bulk_items},
        bulk_run_command("restart", "restart failed runs without stopping others",
-                        {version, since, until}),
+                        {version, keep, since, until}),
        bulk_run_command("stop", "stop queued and running runs gracefully", {}),
        bulk_run_command("kill", "end queued and running runs as failed", {}),
        bulk_run_command("acknowledge", "remove failures from 'tutti status'", {since, until}),

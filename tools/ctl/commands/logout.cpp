@@ -18,15 +18,20 @@ exit_code handle_logout(const invocation& call) {
   });
   if (!saved)
     return report(call, saved.error(), "tutti context");
+  auto code = exit_code::ok;
   if (!before.login.token.empty())
     if (const auto ended = server_link{before.server, {}, {}, before.login}.send("DELETE",
                                                                                  "/api/v3/session");
-        !ended)
+        !ended) {
       call.err() << "tutti: the session was not ended on the server: "
                  << one_line(ended.error().message) << "\n";
+      // A server that rejects the request has no such session.
+      if (exit_code_of_error(ended.error().code) != exit_code::refused)
+        code = exit_code_of_error(ended.error().code);
+    }
   print(call, boost::json::object{{"context", call.context_name}},
         "Logged out of " + one_line(call.context_name) + ".\n");
-  return exit_code::ok;
+  return code;
 }
 
 } // namespace

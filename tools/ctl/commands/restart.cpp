@@ -20,7 +20,9 @@ exit_code restart_step(const invocation& call, const address& step) {
   auto known = with_instance(call.link(), step);
   if (!known)
     return report(call, known.error(), "tutti workflow list");
-  return print_step_action(call, *known, send_restart(call, *known));
+  const auto response = send_restart(call, *known);
+  const auto code = print_step_action(call, *known, response);
+  return code == exit_code::ok ? exit_code_of_start(call, *response) : code;
 }
 
 exit_code handle_restart(const invocation& original) {
@@ -43,9 +45,7 @@ exit_code handle_restart(const invocation& original) {
   const auto shown = as_named(*answer, known->workflow_id);
   if (text_of(*answer, "status") == "STOPPED") {
     print(call, *answer, instance_action_page(shown, call.how));
-    call.err() << "Warning: no step has run. The workflow's run strategy has stopped this restart, "
-                  "because another run is not finished. Restart again after that run\n";
-    return exit_code::ok;
+    return exit_code_of_start(call, *answer);
   }
   print(call, *answer,
         instance_action_page(shown, call.how) + "The run uses version "
@@ -65,19 +65,23 @@ command restart_command() {
     .arguments = {"ID RUN [STEP]", 1, 3},
     .flags = with_plan_flags(with_iteration_flags(
       {{"from-beginning", 0, "", "run all steps again, including completed ones"},
+       {"keep", 0, "STEP", "keep this finished step although it is outdated; can be repeated"},
        {"version", 0, "V", "restart with this version: a number, latest, active or default"},
        {"file", 0, "NAME=PATH", "upload another file for a file param; can be repeated"},
        {"param", 'p', "NAME=VALUE", "override a param; can be repeated"},
        literal_flag})),
     .help
-    = "  The restart creates the next attempt of the run, and keeps completed steps unless you\n"
-      "  pass --from-beginning. With STEP, that step and its downstream steps run again, also\n"
-      "  while other branches of the run are in progress. The restart uses the same version of\n"
-      "  the definition. To apply a fix, push the file and restart with --version latest.\n"
-      "  Below 'tutti dev', that is the default.\n",
+    = "  The restart creates the next attempt of the run, and keeps its finished steps. A\n"
+      "  finished step runs again, with its downstream steps, if its params, definition or files\n"
+      "  have changed. --dry-run shows that, and --keep prevents it.\n"
+      "  With STEP, that step and its downstream steps run again, also while other branches of\n"
+      "  the run are in progress. The restart uses the same version of the definition. To apply\n"
+      "  a fix, push the file and restart with --version latest. Below 'tutti dev', that is the\n"
+      "  default.\n",
     .examples = "  tutti restart backfill 3\n"
                 "  tutti restart backfill 3 load --dry-run\n"
                 "  tutti restart backfill 3 --version latest\n"
+                "  tutti restart backfill 3 -p batch=100 --keep extract\n"
                 "  tutti restart backfill latest --from-beginning\n",
     .run = handle_restart,
   };

@@ -87,12 +87,13 @@ void print_changed_files(const invocation& call, const std::filesystem::path& di
     call.out() << "             and " << lines.size() - listed_changes_max << " more\n";
 }
 
-std::vector<std::string> changed_data_files(const std::filesystem::path& directory,
-                                            std::int64_t since_ms) {
+std::vector<std::string> changed_input_files(const std::filesystem::path& directory,
+                                             std::int64_t since_ms) {
   const auto contents = scan_directory(directory, {});
   const auto documents = contents ? contents->documents : std::vector<definition_file>{};
+  const auto python_files = contents ? contents->python_files : std::vector<std::string>{};
   const auto is_pushed = [&](const std::filesystem::path& path) {
-    return path.extension() == ".py" || path == dsl::project_file_name
+    return std::ranges::count(python_files, path.string()) > 0 || path == dsl::project_file_name
            || std::ranges::any_of(documents, [&](const definition_file& document) {
                 return document.name == directory / path;
               });

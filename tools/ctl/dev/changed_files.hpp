@@ -14,9 +14,9 @@ namespace tutti::ctl {
 void print_changed_files(const invocation& call, const std::filesystem::path& directory,
                          std::int64_t since_ms);
 
-/// The files below `directory` that have changed since `since_ms`, except Python code and
-/// definitions, whose changes the server knows from their push. Relative paths, in order.
-std::vector<std::string> changed_data_files(const std::filesystem::path& directory,
-                                            std::int64_t since_ms);
+/// The files below `directory` that have changed since `since_ms`, except those that define
+/// workflows, whose changes the server knows from their push. Relative paths, in order.
+std::vector<std::string> changed_input_files(const std::filesystem::path& directory,
+                                             std::int64_t since_ms);
 
 } // namespace tutti::ctl

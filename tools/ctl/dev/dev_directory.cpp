@@ -69,15 +69,16 @@ worker::unique_fd dev_directory::connect() const {
   return open_dev_socket(state, ::connect);
 }
 
-bool is_dev_server_url(const config::environment& variables, const std::string& url) {
+std::filesystem::path dev_state_at_url(const config::environment& variables,
+                                       const std::string& url) {
   const auto base = user_state_directory(variables);
   std::error_code failure;
   for (std::filesystem::directory_iterator entry{base / "dev", failure}, end;
        !base.empty() && !failure && entry != end; entry.increment(failure))
     if (text_of(read_dev_file(entry->path() / "server.json"), "url") == url
         && open_dev_socket(entry->path(), ::connect))
-      return true;
-  return false;
+      return entry->path();
+  return {};
 }
 
 std::filesystem::path user_state_directory(const config::environment& variables) {

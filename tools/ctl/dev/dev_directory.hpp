@@ -43,8 +43,10 @@ struct dev_directory {
   worker::unique_fd connect() const;
 };
 
-/// Whether a `tutti dev` of this user is running at `url`, for any directory.
-bool is_dev_server_url(const config::environment& variables, const std::string& url);
+/// The `state` of the `tutti dev` of this user that is running at `url`, for any directory. Empty
+/// if there is none.
+std::filesystem::path dev_state_at_url(const config::environment& variables,
+                                       const std::string& url);
 
 /// Where this program keeps files between its runs. Empty if the user has no home.
 std::filesystem::path user_state_directory(const config::environment& variables);

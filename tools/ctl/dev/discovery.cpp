@@ -40,11 +40,18 @@ status await_dev_push(const invocation& call, int connection) {
   return unit{};
 }
 
+bool starts_runs(const invocation& call) {
+  const auto& args = call.given;
+  if (call.command_name.starts_with("backfill"))
+    return !args.has("list") && !args.has("show") && !args.has("stop");
+  return call.command_name == "run" || call.command_name == "restart";
+}
+
 /// A command that starts runs must not pass off an earlier version as the saved code.
 status check_saved_code(invocation& call, const push_state& push) {
   const auto& name = call.command_name;
   if (push.errors.empty() || call.given.words.empty() || call.environment != push.environment
-      || (name != "run" && name != "restart" && !name.starts_with("backfill")))
+      || !starts_runs(call))
     return unit{};
   const auto& word = call.given.words.front();
   if (name == "run" && names_file(word))
@@ -57,11 +64,14 @@ status check_saved_code(invocation& call, const push_state& push) {
   if (file.empty())
     return unit{};
   const auto cause = "'tutti dev' could not push " + (file == "." ? "the directory" : file);
-  if (!call.given.has("version") && !name.starts_with("backfill")) {
+  if (!call.given.has("version")) {
     call.err() << printable(push.errors.at(file).as_string());
-    return error{ec::unprocessable, "nothing was started, because " + cause
-                                      + ". Fix the error, or add --version latest to run the last "
-                                        "version that was pushed"};
+    return error{ec::unprocessable,
+                 "nothing was started, because " + cause
+                   + (name.starts_with("backfill")
+                        ? ". Fix the error"
+                        : ". Fix the error, or add --version latest to run the last "
+                          "version that was pushed")};
   }
   call.push_warning = "this is an earlier version of " + id + ", not the saved code: " + cause;
   call.err() << "tutti: warning: " << one_line(call.push_warning) << "\n";
@@ -115,9 +125,14 @@ status join_nearest_dev_server(invocation& call) {
     return call.has_own_node ? unit{} : join_dev_server(call, directory, connection.get());
   }
   // The default address may be that of another directory, in which the steps would then run.
-  call.has_own_node = can_use_temporary_server(call)
-                      && is_dev_server_url(call.around.variables, call.server);
-  return unit{};
+  if (!starts_runs(call))
+    return unit{};
+  dev_directory other{call.around.variables, {}};
+  other.state = dev_state_at_url(call.around.variables, call.server);
+  if (other.state.empty())
+    return unit{};
+  call.has_own_node = can_use_temporary_server(call);
+  return call.has_own_node ? unit{} : check_saved_code(call, push_state::read(other));
 }
 
 } // namespace

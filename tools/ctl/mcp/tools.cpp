@@ -1,5 +1,6 @@
 #include "tools/ctl/mcp/tools.hpp"
 
+#include "runtime/base/list_text.hpp"
 #include "tools/ctl/actions/run_log.hpp"
 #include "tools/ctl/api/bulk_actions.hpp"
 #include "tools/ctl/api/iteration_address.hpp"
@@ -221,11 +222,21 @@ std::string action_route(const json_value& arguments, const std::string& action)
                            plan_arguments(arguments));
 }
 
+constexpr tool_argument keep_argument{
+  "keep", "string",
+  "IDs of finished steps, with commas, that must not run again although they have changed"};
+
+void add_kept_steps(const json_value& arguments, boost::json::object& body) {
+  if (const auto ids = split_list(text_of(arguments, "keep")); !ids.empty())
+    body["keep"] = boost::json::array(ids.begin(), ids.end());
+}
+
 result<json_value> restart_instance(const session& agent, const json_value& arguments) {
   boost::json::object body{{"restart_policy", "RESTART_FROM_INCOMPLETE"},
                            {"request_id", new_uuid()}};
   if (!member(arguments, "version").is_null())
     body["version"] = argument_text(member(arguments, "version"));
+  add_kept_steps(arguments, body);
   return agent.link.send_again("POST", action_route(arguments, "restart"), compact(body),
                                "application/json");
 }
@@ -276,6 +287,7 @@ result<json_value> act_on_selected_runs(const session& agent, const json_value& 
     body["filter"] = filter;
   if (!member(arguments, "version").is_null())
     body["version"] = argument_text(member(arguments, "version"));
+  add_kept_steps(arguments, body);
   const auto query = with_plan_options({}, plan_arguments(arguments));
   return with_problems_first(post_bulk_action(agent.link, std::move(body), query));
 }
@@ -427,11 +439,13 @@ std::vector<tool> run_control_tools() {
      start_workflow,
      "allow-write"},
     {"restart_run",
-     "Restart the steps of a finished instance that did not succeed. To apply a fix that was "
-     "pushed, pass the version latest.",
+     "Restart the steps of a finished instance that did not succeed, or that have changed. To "
+     "apply a "
+     "fix that was pushed, pass the version latest.",
      {workflow_argument,
       required_instance,
       {"version", "string", "A number, latest or active. Default: the instance's own version"},
+      keep_argument,
       dry_run_argument,
       plan_argument,
       expected_run},
@@ -462,6 +476,7 @@ std::vector<tool> bulk_action_tools() {
      {runs,
       filter,
       {"version", "string", "A number, latest or active. Default: each run's own version"},
+      keep_argument,
       dry_run_argument,
       plan_argument},
      restart_selected_runs,
