@@ -285,8 +285,11 @@ TEST_CASE("a date key that is no date does not load its rows as today") {
   w.push(start_on + one_noop("params: {today: $RUN_DATE}"));
   w.announce("landed", R"({"day": "26032024"})");
   w.pass(1);
-  CHECK(w.run(2) == "SUCCEEDED");
-  CHECK(w.tells("RUN_DATE is today", 2));
+  CHECK(w.run(2) == "FAILED");
+  w.push(start_on + one_noop());
+  w.announce("landed", R"({"day": "27032024"})");
+  w.pass(1);
+  CHECK(w.run(3) == "SUCCEEDED");
 }
 
 TEST_CASE("a step waits for each day of a range, and a correction makes its run stale") {

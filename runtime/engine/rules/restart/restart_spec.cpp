@@ -267,7 +267,7 @@ result<restart_decision> build_restart(const run_ptr& last, const std::vector<ca
   TUTTI_TRY(check_kept_calls(difference));
   decision.spec.warnings = restart_notes(difference, decision);
   if (previous.spec.run_id == 1)
-    TUTTI_TRY(check_date_key(previous.spec, definition, decision.spec.warnings));
+    TUTTI_TRY(check_date_key(previous.spec, definition));
   warn_about_changed_templates(decision.spec, linked->workflow, current_calls);
   return decision;
 }

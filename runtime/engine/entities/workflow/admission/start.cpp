@@ -200,7 +200,7 @@ status run_admission::create_instance(const start_run& x, std::int64_t version,
                 ? evaluate_single_step_run(*spec, in, *origin.trial->inputs, ctx_)
                 : evaluate_run(*spec, in, ctx_);
   if (good)
-    good = check_date_key(*spec, definition->workflow, spec->warnings);
+    good = check_date_key(*spec, definition->workflow);
   if (good)
     good = check_calendar_coverage(*spec, scheduled, ctx_.now);
   TUTTI_TRY(good ? bundles_.require_uploads(*spec, definition->workflow) : unit{});
