@@ -99,6 +99,9 @@ TEST_CASE("a value in a body stays one value of its JSON or form") {
   CHECK(sent_body(R"({"day": ${v}})", "1, \"admin\": 1") == R"({"day": "1, \"admin\": 1"})");
   CHECK(sent_body(R"({"ids": [${v}]})", "1, 2") == R"({"ids": [1, 2]})");
   CHECK(sent_body(R"({"a": 1, ${v}})", "\"admin\": 1") == "failed");
+  CHECK(
+    sent_request(http_job(R"(url: 'http://h', body: '{"n": $n}')", "params: {v: x, n: 1_000}"), "x")
+    == R"(http://h {"n": 1000})");
   CHECK(sent_body("${v}", R"({"a": "b"})") == R"({"a": "b"})");
   CHECK(sent_body("a=${v}&b=1", "R&D", "application/x-www-form-urlencoded") == "a=R%26D&b=1");
   CHECK(sent_body("[${v}] done", "R&D", "text/plain") == "[R&D] done");

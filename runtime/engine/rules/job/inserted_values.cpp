@@ -7,6 +7,7 @@
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/evaluation.hpp"
 #include "runtime/params/interpolate.hpp"
+#include "runtime/params/typed_reference.hpp"
 
 #include <algorithm>
 
@@ -26,12 +27,15 @@ public:
     params::origin_trace trace;
     in_.trace = &trace;
     const auto reference = model::make_param(model::value{"${" + key + "}"});
-    const auto found = TUTTI_TRY(evaluate_entries(key, {{key, reference}}, in_, &own_));
+    auto typed = reference;
+    typed.meta.set(std::string{params::keep_type_field}, "true");
+    const auto found
+      = TUTTI_TRY(evaluate_entries(key, {{key, reference}, {"$typed", typed}}, in_, &own_));
     const auto* origin = trace.entries.find(key);
     auto text = params::to_text(*found.find(key));
     const auto is_unchecked = origin != nullptr && (*origin & model::origin::special) != 0
                               && !model::origin::is_inert_text(text) && !is_default(key, text);
-    values.push_back({key, std::move(text), is_unchecked});
+    values.push_back({key, std::move(text), is_unchecked, params::to_text(*found.find("$typed"))});
     return model::value{std::string(1, gap)};
   }
 

@@ -15,6 +15,7 @@ struct inserted_value {
   std::string text;
   /// A caller has supplied special characters, and `open_params` does not admit them.
   bool is_unchecked = false;
+  std::string plain{};  ///< `text`, but a number such as `1_000` without its spelling
   std::string suffix{}; ///< what the author has written up to the next reference
 };
 

@@ -212,6 +212,8 @@ private:
         escaped = escaped.substr(1, escaped.size() - 2);
       else if (!needs_json_quotes(out, value.text))
         escaped = value.text;
+      else if (value.plain != value.text)
+        escaped = value.plain;
       else if (is_escaped(value))
         quoted = &value;
       const auto text = TUTTI_TRY(choose(value, std::move(escaped), "the JSON body"));
