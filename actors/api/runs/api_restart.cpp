@@ -1,5 +1,6 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/api/runs/planned_action.hpp"
+#include "actors/api/runs/unknown_params.hpp"
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/model/durations.hpp"
@@ -88,6 +89,8 @@ void restart_instance(const deps_ptr& shared, const request& asked, const respon
     return to(to_response(ok.error()));
   if (auto ok = check_restart_rights(asked, name, *point); !ok)
     return to(to_response(ok.error()));
+  if (auto ok = check_restart_param_names(deps, asked, name, *point); !ok)
+    return to(to_response(ok.error()));
   sign(point->order, *body, asked, deps);
   plan_or_apply(shared, std::move(*action), engine::restart_command(name, {}, std::move(*point)),
                 to, [shared, to](engine::action_command command) {
@@ -156,6 +159,8 @@ void restart_step(const deps_ptr& shared, const request& asked, const responder&
   if (auto ok = take_version(*point, body->version); !ok)
     return to(to_response(ok.error()));
   if (auto ok = check_restart_rights(asked, name, *point); !ok)
+    return to(to_response(ok.error()));
+  if (auto ok = check_restart_param_names(deps, asked, name, *point); !ok)
     return to(to_response(ok.error()));
   sign(point->order, *body, asked, deps);
   plan_or_apply(shared, std::move(*action),
