@@ -69,10 +69,10 @@ std::string expand_env_value(std::string_view value, const variable_list& enviro
 
 } // namespace
 
-variable_list parse_env_file(std::string_view text, const variable_list& environment) {
+result<variable_list> parse_env_file(std::string_view text, const variable_list& environment) {
   variable_list variables;
   take_env_text(text, text.starts_with("\xEF\xBB\xBF") ? 3 : 0);
-  while (!text.empty() && variables.size() < env_entries_max) {
+  while (!text.empty()) {
     take_env_text(text, text.find_first_not_of(" \t\r\n"));
     take_env_text(text, text.starts_with("export ") ? 7 : 0);
     skip_env_blanks(text);
@@ -83,8 +83,13 @@ variable_list parse_env_file(std::string_view text, const variable_list& environ
       auto value = take_env_value(text);
       if (value)
         value = expand_env_value(*value, environment, variables);
-      if (value && value->size() <= env_value_bytes_max
-          && (name + *value).find('\0') == std::string::npos)
+      if (value && value->size() > env_value_bytes_max)
+        return error{ec::too_large, "The value of " + name
+                                      + " in .env exceeds 64 KiB; put it in a file of its own"};
+      if (value && variables.size() == env_entries_max)
+        return error{ec::too_large, ".env has more than " + std::to_string(env_entries_max)
+                                      + " variables; remove those that steps do not need"};
+      if (value && (name + *value).find('\0') == std::string::npos)
         variables.emplace_back(name, std::move(*value));
     }
     take_env_text(text, text.find_first_of("\r\n"));

@@ -161,11 +161,14 @@ project_directory find_project_directory(const project_directory_options& option
   return {root, root, false};
 }
 
-void add_user_variables(const project_directory_options& options, worker::job_spec& spec) {
+status add_user_variables(const project_directory_options& options, worker::job_spec& spec) {
   auto variables = spec.sandbox ? variable_list{} : options.variables;
   std::string names;
   const auto text = read_small_file(options.in_place + "/.env", project_settings_bytes_max);
-  for (auto& variable : parse_env_file(text ? *text : "", options.variables))
+  if (!text && text.error().code == ec::too_large)
+    return text.error();
+  auto of_file = TUTTI_TRY(parse_env_file(text ? *text : "", options.variables));
+  for (auto& variable : of_file)
     if (!variable.first.starts_with("TUTTI_")
         && std::ranges::count(options.variables, variable.first, &variable_list::value_type::first)
              == 0) {
@@ -174,6 +177,7 @@ void add_user_variables(const project_directory_options& options, worker::job_sp
     }
   variables.emplace_back("TUTTI_ENV_FILE_NAMES", names);
   spec.env.insert(spec.env.begin(), variables.begin(), variables.end());
+  return unit{};
 }
 
 status update_kept_directory(const std::string& directory, const std::string& bundle,

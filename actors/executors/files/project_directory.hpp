@@ -36,7 +36,7 @@ project_directory find_project_directory(const project_directory_options& option
                                          std::string_view owner, const std::string& bundle);
 
 /// Gives a job in place the variables of `.env` and of the server. Its own take precedence.
-void add_user_variables(const project_directory_options& options, worker::job_spec& spec);
+status add_user_variables(const project_directory_options& options, worker::job_spec& spec);
 
 /// Creates a kept directory, and writes the bundle's files into it. A file is written only if it
 /// differs from the last one that was pushed under its name, so the changes of steps survive a push

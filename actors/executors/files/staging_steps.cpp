@@ -175,7 +175,8 @@ void staging_runner::stage_environment(const job_ptr& one) {
   one->project = find_project_directory(deps_.projects, request->isolation.owner,
                                         one->bundle ? one->bundle->path : "");
   if (one->project.is_in_place)
-    add_user_variables(deps_.projects, one->spec);
+    if (const auto added = add_user_variables(deps_.projects, one->spec); !added)
+      return fail(one, added.error());
   if (sandbox && !sandbox->image.empty())
     // A container image brings its own Python.
     return start(one);
