@@ -22,6 +22,7 @@ constexpr std::int64_t followed_runs = 6;
 ///
 /// - Each later run starts exactly one run of the follower for its result. The earlier run starts
 ///   none.
+/// - A follower has the logical time of a run that it follows.
 ///
 /// `forgotten-followers` hides from the workflow that it has followers.
 class run_ends_feature final : public feature {
@@ -84,6 +85,12 @@ private:
     if (start_count != end_count)
       violation(
         fmt::format("{} ends of runs have started {} runs of {}", end_count, start_count, id));
+    const auto followed = runs(followed_workflow);
+    for (const auto& run : runs(id))
+      if (std::ranges::none_of(followed, [&](const run_row& other) {
+            return other.summary.status == result && other.summary.run_ts == run.summary.run_ts;
+          }))
+        violation(fmt::format("{}/{} has not inherited its time", id, run.id.instance_id));
   }
 
   bool has_followers_ = false;
