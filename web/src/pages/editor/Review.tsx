@@ -117,7 +117,7 @@ export function Changes({ validation }: { validation: CheckedText }) {
         {definition?.workflow.time_triggers?.map((trigger, i) => (
           <p key={i} className="note">
             Starts: {describeTrigger(trigger, definition.workflow.calendar)}
-            {!trigger.interval && ` (${trigger.timezone ?? 'UTC'})`}
+            {(!trigger.interval || trigger.timezone) && ` (${trigger.timezone ?? 'UTC'})`}
           </p>
         ))}
       </div>
