@@ -36,7 +36,7 @@ run_change change_by(const action_command& command, const consequences& found) {
   run_change out{.step_id = receiving_step(command)};
   const auto is_stop = is_stop_command(command);
   out.stops_run = is_stop && out.step_id.empty();
-  out.kills = command.kind == action_kind::kill && !out.step_id.empty();
+  out.kills = command.kind == action_kind::kill;
   // The named step only leads to the target, which is in its loop or subworkflow. A skip then makes
   // this step run instead of skipping it.
   const auto is_below = found.loop_change || (found.again && !is_target(found.again->restart));

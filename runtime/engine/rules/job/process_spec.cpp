@@ -125,7 +125,10 @@ struct builder {
   visible_params visible{mem};
 
   error bad(const std::string& what) const {
-    return {ec::bad_request, "step " + to_string(mem.id) + ": " + what};
+    // The settings may be incomplete because their template is missing.
+    const auto& name = mem.definition().sub_type;
+    return {ec::bad_request, "step " + to_string(mem.id) + ": " + what
+                               + (name ? "; check the job template [" + *name + "]" : "")};
   }
 
   status text(std::string_view name, std::string& out) {
