@@ -100,7 +100,7 @@ struct edited_calls {
   std::vector<bool> outdated() const {
     std::vector<bool> out(count);
     for (std::size_t at = 0; at < count; ++at)
-      out[at] = edits[at] == edit::replaced || edits[at] == edit::renumbered;
+      out[at] = edits[at] != edit::none;
     for (const auto& [parent, child] : edges)
       out[child] = out[child] || out[parent];
     return out;
@@ -154,23 +154,22 @@ TEST_CASE("a completed step runs again if its ID now stands for another call") {
   CHECK(w.run() == "SUCCEEDED");
 }
 
-TEST_CASE("the same call keeps its result, with a warning only if its own code has changed") {
+TEST_CASE("the same call keeps its result unless its own code has changed") {
   world w;
   fail_after_load(w, job("load", "orders:code", {}, "python: one"));
   CHECK(restart_in(w, job("load", "orders:code", {}, "python: two") + job("publish", "p")).empty());
   w.kill_step("publish");
   const auto warnings = restart_in(w, job("load", "orders:fixed") + job("publish", "p"));
   REQUIRE(warnings.size() == 1);
-  CHECK(warnings.front().starts_with("Version 3 changes the completed steps [load]"));
-  CHECK(!w.has_job("load"));
-  CHECK(w.has_job("publish"));
+  CHECK(warnings.front().ends_with("Step [load] runs again, because its code has changed."));
+  CHECK(w.has_job("load"));
 }
 
 TEST_CASE("a new default repeats the calls that read it, and those after them") {
   const auto with_default = [](const std::string& table) {
     return "\n    params: {table: " + table + "}"
-           + in_order(job("other", "o") + job("load", "l", {}, "source: $table") + job("clean", "c")
-                      + job("publish", "p"));
+           + in_order(job("other", "o", {}, "python: call") + job("load", "l", {}, "source: $table")
+                      + job("clean", "c") + job("publish", "p"));
   };
   const auto steps_after = [&](const std::string& table) {
     world w;
@@ -225,12 +224,11 @@ TEST_CASE("an incomplete loop starts over after a repeated call, also in a later
   CHECK(w.has_job("s", w.iteration("f", 1)));
 }
 
-TEST_CASE("a step without a fingerprint in one of the versions keeps its result") {
+TEST_CASE("a step with a fingerprint in only one of the versions runs again") {
   world w;
   fail_after_load(w, job("load", ""));
   restart_in(w, job("load", "users:code") + job("publish", "p"));
-  CHECK(!w.has_job("load"));
-  CHECK(w.has_job("publish"));
+  CHECK(w.has_job("load"));
 }
 
 TEST_CASE("a completed loop with other values runs again") {
@@ -243,13 +241,13 @@ TEST_CASE("a completed loop with other values runs again") {
   CHECK(w.has_job("publish"));
 }
 
-TEST_CASE("an incomplete loop with fixed code keeps the iterations that have the same values") {
+TEST_CASE("an incomplete loop with the same code keeps the iterations that have the same values") {
   world w;
   w.push(in_order(loop_job("a,b", "body", job("s", "s:old")) + job("publish", "p")));
   w.start();
   w.done("s", w.iteration("f", 1));
   w.kill_step("s", w.iteration("f", 2));
-  restart_in(w, loop_job("a,c", "body", job("s", "s:fixed")) + job("publish", "p"));
+  restart_in(w, loop_job("a,c", "body", job("s", "s:old")) + job("publish", "p"));
   CHECK(!w.has_job("s", w.iteration("f", 1)));
   w.done("s", w.iteration("f", 2));
   CHECK(w.has_job("publish"));
@@ -265,7 +263,7 @@ TEST_CASE("a completed loop whose body makes other calls runs from the beginning
   CHECK(w.has_job("publish"));
 }
 
-TEST_CASE("a generated step is evaluated again for other params, once a step that runs needs it") {
+TEST_CASE("a generated step is evaluated again for other params, and its readers run again") {
   world w;
   w.push(R"(params: {n: 1}
 dag: sequential
@@ -276,9 +274,6 @@ jobs: [job: {id: name, type: noop, generated: true, params: {tutti_fingerprint: 
   w.done("load");
   w.kill_step("publish");
   w.restart(run_policy::restart_from_incomplete, {}, R"({"n": {"value": 2, "type": "LONG"}})");
-  CHECK(!w.has_job("load"));
-  w.done("publish");
-  REQUIRE(w.restart_step("load") == "CREATED");
   CHECK(w.step_param("load", "table") == R"("t2")");
 }
 

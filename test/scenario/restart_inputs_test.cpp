@@ -95,33 +95,16 @@ TEST_CASE("a param given to a restart renews the params derived from it, and no 
   const auto lot = w.step_param("b", "lot");
   w.kill();
   w.restart(incomplete, {}, given("table", "orders"));
+  w.done("a");
   CHECK(w.step_param("b", "seen") == R"("/data/orders/1")");
   CHECK(w.step_param("b", "lot") == lot);
-  CHECK(w.tells("[file, path, table] have changed, but the completed work of the steps [a]"));
+  CHECK(w.tells("Step [a] runs again, because the params [file, path, table] have changed"));
   w.kill();
   w.restart(incomplete, {}, given("path", "/mine"));
   w.kill();
   w.restart(incomplete, {}, given("table", "items"));
+  w.done("a");
   CHECK(w.step_param("b", "seen") == R"("/mine/1")");
-}
-
-TEST_CASE("a param given to a step warns of the workflow params that it does not renew") {
-  world w;
-  w.push(
-    sequence(shell("a", "params: {seen: $path}"), "params: {table: ordrs, path: /data/$table}"));
-  w.start();
-  w.kill();
-  w.restart_step("a", {}, incomplete, given("table", "orders"));
-  CHECK(w.tells("the workflow params [path] keep their values"));
-}
-
-TEST_CASE("a param given to a loop warns if the body reads it and does not get it") {
-  world w;
-  w.push(sequence(each("'a'", shell("s", "params: {seen: $table}")), "params: {table: ordrs}"));
-  w.start();
-  w.kill();
-  w.restart_step("f", {}, incomplete, given("table", "orders"));
-  CHECK(w.tells("the steps in it do not get [table]"));
 }
 
 TEST_CASE("a signal that matched an old value does not count for the new one") {
@@ -167,7 +150,7 @@ TEST_CASE("a child starts over when a param of its step is changed or dropped") 
   }
 }
 
-TEST_CASE("a child continues under a changed workflow param, with renewed params and a warning") {
+TEST_CASE("a child repeats its finished steps under a changed workflow param") {
   world w;
   push_child(w);
   w.push(sequence(call("params: {tag: $step_instance_uuid}"), "params: {x: old}"));
@@ -175,12 +158,11 @@ TEST_CASE("a child continues under a changed workflow param, with renewed params
   w.done("a", child());
   w.kill(child());
   w.restart(incomplete, {}, given("x", "new"));
-  CHECK(w.steps(child()) == "b#1 STARTING");
-  CHECK(w.step_param("b", "seen", child()) == R"("/data/new")");
-  CHECK(w.tells("the completed work of the steps [a]", child()));
+  CHECK(w.steps(child()) == "a#1 STARTING, b NC");
+  CHECK(w.step_param("a", "seen", child()) == R"("/data/new")");
 }
 
-TEST_CASE("a child that succeeded runs again if a step before it gives other values") {
+TEST_CASE("a child that succeeded runs again after a step before it") {
   world w;
   push_child(w);
   w.push(sequence(shell("pick", "params: {v: ''}") + call("params: {x: '${v@pick}'}")));
@@ -190,6 +172,8 @@ TEST_CASE("a child that succeeded runs again if a step before it gives other val
   w.done("b", child());
   w.restart_step("pick");
   w.done("pick", {}, R"({"v": "p"})");
+  w.done("a", child());
+  w.done("b", child());
   CHECK(w.run() == "SUCCEEDED");
   w.restart_step("pick");
   w.done("pick", {}, R"({"v": "q"})");
@@ -353,15 +337,14 @@ TEST_CASE("a loop or subworkflow that succeeded runs again when a restart names 
   w.push(sequence(each("'a'", shell("s", "params: {code: old}"))));
   w.start();
   finish(w, "+");
-  w.push(sequence(each("'a'", shell("s", "params: {code: new}")) + call()));
-  const auto warnings = restart_latest(w).warnings;
-  REQUIRE(warnings.size() == 1);
-  CHECK(warnings.front().starts_with("Version 2 changes the completed steps [f]"));
+  w.push(sequence(each("'a'", shell("s", "params: {code: old}")) + call()));
+  restart_latest(w);
   w.done("a", child());
   w.done("b", child());
   restart_latest(w, "f");
-  CHECK(w.step_param("s", "code", w.iteration("f", 1)) == R"("new")");
   finish(w, "+");
+  w.done("a", child());
+  w.done("b", child());
   CHECK(w.run() == "SUCCEEDED");
   w.restart_step("c");
   CHECK(w.has_job("a", child()));
@@ -378,9 +361,6 @@ TEST_CASE("a loop and a subworkflow downstream of a restarted step run their new
   w.start();
   finish(w, "+");
   w.done("a", child());
-  restart_latest(w, "first");
-  CHECK(w.run() == "SUCCEEDED");
-  CHECK(w.tells("loops and subworkflows [c, f] keep their results"));
   push_with("new");
   restart_latest(w, "first");
   CHECK(w.step_param("s", "code", w.iteration("f", 1)) == R"("new")");

@@ -18,13 +18,19 @@ struct restart_arguments {
   std::string version{};
   bool from_beginning = false;
   run_at of{};
+  std::vector<std::string> keep{};
+  std::vector<std::string> changed_files{};
 };
 
 /// Ends each job as soon as it starts, and records the value that it had for one variable.
 class recording_world : public world {
 public:
-  explicit recording_world(std::string variable) : variable_(std::move(variable)) {
-    exit_code_of = [this](const engine::entity_id&) { return fails(values_.back()) ? 1 : 0; };
+  explicit recording_world(std::string variable) : variable_(std::move(variable)) { end_jobs(); }
+
+  recording_world(std::string variable, bool keeps_memory)
+    : world(keeps_memory),
+      variable_(std::move(variable)) {
+    end_jobs();
   }
 
   /// Whether a job with this value fails.
@@ -37,6 +43,23 @@ public:
   }
 
   result<engine::started> restart_by(const restart_arguments& args) {
+    auto command = TUTTI_TRY(command_for(args));
+    const auto response = TUTTI_TRY(apply(std::move(command)));
+    return std::get<engine::started>(response);
+  }
+
+  result<engine::prepared_action> plan_restart(const restart_arguments& args) {
+    auto command = TUTTI_TRY(command_for(args));
+    const auto rows = reader();
+    return engine::prepare_action({.rows = &rows,
+                                   .around = {.now = now,
+                                              .make_uuid = [this] { return make_uuid(); },
+                                              .options = &options(),
+                                              .language = language().get()}},
+                                  std::move(command), {.dry_run = true});
+  }
+
+  result<engine::action_command> command_for(const restart_arguments& args) {
     model::restart_config config;
     config.restart_path.push_back({args.of.workflow, args.of.instance, std::nullopt});
     config.restart_policy = config.downstream_policy = args.from_beginning
@@ -55,9 +78,9 @@ public:
       TUTTI_TRY(engine::views::choose_version(point, args.version));
     point.order.caller = "tester";
     point.order.uuid = make_uuid();
-    const auto response = TUTTI_TRY(apply(engine::restart_command(
-      {args.of.workflow, args.of.instance, 0}, args.step, std::move(point))));
-    return std::get<engine::started>(response);
+    point.order.review = {.kept_steps = args.keep, .changed_files = args.changed_files};
+    return engine::restart_command({args.of.workflow, args.of.instance, 0}, args.step,
+                                   std::move(point));
   }
 
   /// With the checks that the API makes before it sends a command.
@@ -79,6 +102,10 @@ protected:
   }
 
 private:
+  void end_jobs() {
+    exit_code_of = [this](const engine::entity_id&) { return fails(values_.back()) ? 1 : 0; };
+  }
+
   std::string variable_;
   std::vector<std::string> values_;
 };
