@@ -35,18 +35,10 @@ def test_a_loop_over_the_dates_of_an_earlier_job_needs_no_type_and_no_dag(node, 
     assert sorted((tmp_path / "log").read_text().split()) == ["20210227", "20210228", "20210301"]
 
 
-@maestro_format()
-def test_an_age_without_a_unit_is_accepted_with_a_hint(node):
-    assert (
-        "means 30 seconds"
-        in node.push(document("bare", "retention: {max_age: 30}, " + NOOP)).stderr
-    )
-    assert (
-        "means 9 seconds"
-        in node.ok("POST", "/workflows/bare/properties", {"retention": {"max_age": 9}})["warnings"][
-            0
-        ]
-    )
+def test_a_change_of_properties_rejects_an_age_without_a_unit(node):
+    node.push(document("bare", NOOP))
+    response = node.call("POST", "/workflows/bare/properties", {"retention": {"max_age": 9}})
+    assert (response.status, b"write 9d for days" in response.body) == (400, True)
 
 
 @pytest.mark.parametrize(

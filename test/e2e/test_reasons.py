@@ -123,10 +123,6 @@ def test_a_start_names_the_undefined_parameter(finished):
         "invalid_parameter",
         {"undefined_param": "USD"},
     )
-    assert (
-        finished.tutti("run", "known", "-p", "price=$USD", code=None).stderr.count(DOLLAR_ADVICE)
-        == 1
-    )
 
 
 @pytest.mark.parametrize(

@@ -208,7 +208,7 @@ workflow:
 """)
     node.tutti("run", file, "--trial")
     node.tutti("run", file)
-    node.tutti("run", file, "--only", "show", "--from", 1, "-p", "table=$$a")
+    node.tutti("run", file, "--only", "show", "--from", 1, "-p", "table=$a")
     for instance, output in [(1, "orders 7 x\n"), (2, "$a 7 x\n")]:
         assert (
             eventually(

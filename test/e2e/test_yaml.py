@@ -183,13 +183,13 @@ def test_running_an_unchanged_file_makes_no_version(node):
 
 
 def test_params_on_the_command_line_take_the_types_of_the_definition(node):
-    keys = "a: x\nb: x\nc: x\nd: [1]\ne: [0.5]\nf: [x]\ng: 1"
+    keys = "access_control: {open_params: [c]}\na: x\nb: x\nc: x\nd: [1]\ne: [0.5]\nf: [x]\ng: 1"
     given = ["a=3.10", "b=7915e3", 'c={"k":[', "d=[]", "e=[1,2]", "f=[3.10]", "g=010"]
     for target in [node.file(workflow("typed", keys, "echo '$a $b $c $d $e $f $g'")), "typed"]:
         node.tutti("run", target, *[word for x in given for word in ("-p", x)])
-        assert printed(node, "typed") == '3.10 7915e3 {"k":[ [] [1.0,2.0] ["3.10"] 10'
-    assert "$$word" in node.tutti("run", "typed", "-p", "a=pa$word", code=4).stderr
-    assert "did you mean 'RUN_TS'" in node.tutti("run", "typed", "-p", "RUN_ST=1").stderr
+        assert printed(node, "typed") == '3.10 7915e3 {"k":[ [] [1.0,2.0] ["3.10"] 010'
+    assert "open_params" in node.tutti("run", "typed", "-p", "a=pa$word", code=1).stdout
+    assert "did you mean 'RUN_TS'" in node.tutti("run", "typed", "-p", "RUN_ST=1", code=4).stderr
 
 
 def test_numbers_keep_their_digits(node):

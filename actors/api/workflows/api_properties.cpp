@@ -18,14 +18,11 @@ namespace tutti::http {
 
 namespace {
 
-response properties_response(const engine::answer& answer, const std::vector<std::string>& warnings,
-                             engine::time_ms now) {
+response properties_response(const engine::answer& answer, engine::time_ms now) {
   const auto* changed = std::get_if<engine::properties_changed>(&answer);
   if (!changed)
     return answer_of(answer);
   auto body = model::to_json(changed->snapshot);
-  if (!warnings.empty())
-    body.as_object()["warnings"] = boost::json::value_from(warnings);
   add_retention_change(body.as_object(), changed->retention, now);
   return json_response(body);
 }
@@ -39,6 +36,8 @@ void change_properties(const api_deps& deps, const request& asked, const respond
   if (body->properties) {
     auto found = model::violations(*body->properties, deps.limits());
     for (auto& x : cron::violations(*body->properties))
+      found.push_back(std::move(x));
+    for (auto& x : unitless_age_hints(body->properties))
       found.push_back(std::move(x));
     if (!found.empty())
       return to(to_response({ec::bad_request, validation_failure, std::move(found)}));
@@ -63,15 +62,14 @@ void change_properties(const api_deps& deps, const request& asked, const respond
     if (auto ok = note_property_changes(deps, asked, id, *body->properties); !ok)
       return to(to_response(ok.error()));
   const auto of_triggers = body->properties && body->properties->signal_trigger_disabled;
-  const auto warnings = unitless_age_hints(body->properties);
   engine::change_properties order{std::move(*body), {}, skip_grace, *expected};
   order.author.name = asked.user;
   deps.ask(engine::workflow_entity(id), engine::make_message(std::move(order)),
-           [then = behind_triggers(deps, id, to), to, of_triggers, warnings,
+           [then = behind_triggers(deps, id, to), to, of_triggers,
             now = deps.now](result<engine::answer> got) {
              if (!got)
                return to(to_response(got.error()));
-             auto out = properties_response(*got, warnings, now());
+             auto out = properties_response(*got, now());
              if (of_triggers)
                then(std::move(out));
              else

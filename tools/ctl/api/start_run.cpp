@@ -1,6 +1,5 @@
 #include "tools/ctl/api/start_run.hpp"
 
-#include "actors/api/workflows/definition_advice.hpp"
 #include "tools/ctl/api/paging.hpp"
 #include "tools/ctl/api/plans.hpp"
 
@@ -44,15 +43,10 @@ json::object start_body(const json::object& params, const std::string& request_i
 /// @param action the end of the route, with its query
 result<json_value> send_start(const server_link& link, const version_name& what,
                               const std::string& action, const json::object& body) {
-  auto response = link.send_again("POST",
-                                  workflow_path(what.workflow_id) + "/versions/"
-                                    + client::percent_encode(what.version) + "/actions/" + action,
-                                  json::serialize(body), "application/json");
-  if (response)
-    return response;
-  auto why = response.error();
-  why.message += http::dollar_advice(why);
-  return why;
+  return link.send_again("POST",
+                         workflow_path(what.workflow_id) + "/versions/"
+                           + client::percent_encode(what.version) + "/actions/" + action,
+                         json::serialize(body), "application/json");
 }
 
 } // namespace
