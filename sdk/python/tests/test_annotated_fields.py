@@ -234,13 +234,6 @@ def test_the_remedy_for_a_converted_number_keeps_its_type(node, project):
     assert converted_numbers(run) == []
 
 
-def test_a_converted_number_does_not_fail_a_step(node, project):
-    source = HEAD + ROUTES + "def main():\n    return [show(x) for x in speeds()]"
-    run = node.start(project(source, dynamic=False, fail_on_warning=True))
-    assert run.result(PATIENCE) == ["3.0", "4.0"]
-    assert converted_numbers(run) == ["3"]
-
-
 @pytest.mark.parametrize(
     "argument", ["speed: float = 3", "speed: list[float] = [0.5, 3]", "speed: Pair = Pair(3, 0.5)"]
 )

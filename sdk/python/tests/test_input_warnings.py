@@ -4,7 +4,7 @@ import pytest
 from harness import PATIENCE
 from projects import BOTH_MODES
 
-from tutti.errors import DefinitionError
+from tutti.errors import DefinitionError, RunFailed
 
 CACHED = """
 import datetime
@@ -29,15 +29,23 @@ def main(): return key(write())
 
 
 @BOTH_MODES
-def test_a_run_names_the_variables_that_its_steps_lack(node, project, dynamic):
-    source = "@tutti.step(env={'OWN': '1'})\ndef read(): return os.getenv('TARGET', 'dev')\ndef main(): return read() + read()"
-    run = node.start(project(source, {".env": "TARGET=prod\nOWN=2"}, dynamic=dynamic))
-    assert run.result(PATIENCE) == "devdev"
-    (warning,) = run.warnings()
-    assert (warning["reason"], "without TARGET from .env" in warning["message"]) == (
-        "env_missing",
-        True,
-    )
+def test_a_step_that_reads_a_variable_of_the_env_file_fails(node, project, dynamic):
+    source = """
+@tutti.step(env={"OWN": "1"})
+def own(): return os.environ["OWN"]
+@tutti.step
+def read(before):
+    try:
+        return os.getenv("TARGET", "dev")
+    except Exception:
+        return "caught"
+def main(reads: bool = True): return read(own()) if reads else own()
+"""
+    workflow = project(source, {".env": "TARGET=prod\nOWN=2"}, dynamic=dynamic)
+    with pytest.raises(RunFailed, match="reads TARGET, which it does not get from"):
+        node.start(workflow).result(PATIENCE)
+    assert (run := node.start(workflow, reads=False)).result(PATIENCE) == "1"
+    assert not run.warnings()
 
 
 @BOTH_MODES

@@ -215,8 +215,7 @@ def use(client):
 def main():
     held = threading.Lock()
     return {body}
-""",
-        fail_on_warning=True,
+"""
     )
     assert workflow() is True
     assert node.start(workflow).result(PATIENCE) is True
@@ -283,11 +282,11 @@ def test_an_option_that_needs_another_process_is_not_ignored(node, project):
     )
 
 
-def test_the_cache_and_reservations_get_a_warning(node, project):
+def test_a_local_call_runs_without_its_cache_and_reservations(node, project):
     defaults = {"env": {"REGION": "eu"}}
     run = node.start(project(OPTIONS.format("cache=True, cpus=1"), step_defaults=defaults))
     assert run.result(PATIENCE) == "eu"
-    assert "without its options cache, cpus" in _messages(run, "options_ignored")[0]
+    assert "without its options cache, cpus" in run.logs("result", stream="stderr")
 
 
 def test_a_replay_restores_files_and_warns_about_an_unknown_handle(node, project):

@@ -8,7 +8,7 @@ from harness import PATIENCE
 import tutti
 from tutti._compile.definition import compile_workflow
 from tutti._project.export import compile_all
-from tutti.errors import DefinitionWarning
+from tutti.errors import DefinitionWarning, RunFailed
 
 STEPS = """
 import glob, random, time
@@ -160,10 +160,10 @@ def test_a_push_names_the_options_that_a_nested_step_loses(project):
     compile_all([project(nested.replace("return inner", "return inner.function"))])
 
 
-def test_a_run_names_the_options_that_a_nested_call_has_needed(node, project):
+def test_a_nested_call_fails_without_an_option_that_it_needs(node, project):
     nested = "@tutti.step(env={'A': '1'}, retries=3, timeout=99)\ndef inner(): ...\n@tutti.step(timeout=99)\ndef outer(): globals()['inner']()\n"
-    (run := node.start(project(nested + "def main(): outer()"))).result(PATIENCE)
-    assert "inner is a plain function without its options env." in str(run.warnings())
+    with pytest.raises(RunFailed, match=r"inner is a plain function without its options env\."):
+        node.start(project(nested + "def main(): outer()")).result(PATIENCE)
 
 
 NESTED_WORKFLOW = """
@@ -184,7 +184,8 @@ def test_a_workflow_inside_a_step_names_its_lost_options(node, project):
     with pytest.warns(DefinitionWarning) as pushed:
         run = node.start(project(NESTED_WORKFLOW))
     run.result(PATIENCE)
-    for text in (str([warning.message for warning in pushed]), str(run.warnings())):
+    assert not run.warnings()
+    for text in (str([warning.message for warning in pushed]), run.logs("outer", stream="stderr")):
         assert "inner is a plain function without its options backoff, retries." in text
         assert "child is a plain function without its options timeout." in text
 

@@ -312,7 +312,7 @@ def test_which_ignored_files_a_search_misses(tmp_path, monkeypatch, search, miss
     assert searches.finish() == missed
 
 
-def test_a_glob_over_ignored_data_has_a_warning(node, project):
+def test_a_glob_over_ignored_data_fails(node, project):
     source = (
         STEPS
         + """
@@ -328,8 +328,8 @@ def main():
         source,
         {".gitignore": "*.csv\nout/", "data/a.csv": "", "b.csv": "", "out/old": ""},
     )
-    assert (run := node.start(workflow)).result(PATIENCE) == 1
-    assert "files_ignored: a search for files misses data/a.csv, because" in warnings_of(run)
+    with pytest.raises(RunFailed, match=r"a search for files misses data/a\.csv, because"):
+        node.start(workflow).result(PATIENCE)
 
 
 @pytest.mark.parametrize("name", ["../f", "/f", "", "link/f", ".git/hooks/pre-commit"])
@@ -469,11 +469,11 @@ def test_a_step_gets_no_files_of_an_unrelated_run(node, project):
             node.start("unrelated", state=state, source=source).result(PATIENCE)
 
 
-def test_an_unknown_call_and_a_missing_repository_have_warnings(node, project):
+def test_an_unknown_call_and_a_missing_repository_are_explained(node, project):
     source = "def main():\n    tutti.shell('true')(input_files={'f': 'nobody/f'})\n    raise OSError('fatal: not a git repository')"
     (run := node.start(project(source, dynamic=True))).wait(PATIENCE)
     assert "shell does not get nobody/f from input_files" in warnings_of(run)
-    assert "has no .git" in warnings_of(run)
+    assert "has no .git" in run.logs("result", stream="stderr")
 
 
 @BOTH_MODES
@@ -520,11 +520,6 @@ COMMITTED = dict.fromkeys(("model.pkl", "same.txt", "report.md"), "old")
 @BOTH_MODES
 def test_an_overwritten_pushed_file_has_a_warning(node, project, dynamic):
     (run := node.start(project(OVERWRITE, COMMITTED, dynamic=dynamic))).result(PATIENCE)
-    assert "files_overwritten: the run has changed model.pkl only" in warnings_of(run)
-
-
-def test_an_overwritten_pushed_file_does_not_count_for_fail_on_warning(node, project):
-    (run := node.start(project(OVERWRITE, COMMITTED, fail_on_warning=True))).result(PATIENCE)
     assert "files_overwritten: the run has changed model.pkl only" in warnings_of(run)
 
 
@@ -620,7 +615,7 @@ def test_changes_over_a_limit_fail_unless_they_travel_another_way(excess, limit)
     }
 
 
-def test_a_fallback_for_an_ignored_file_has_a_warning(node, project):
+def test_a_fallback_for_an_ignored_file_fails(node, project):
     source = """
 import contextlib, sqlite3
 @tutti.step
@@ -635,8 +630,8 @@ def main():
 """
     files = dict.fromkeys(["raw/a", "db/a.db", "local.ini", "out/old", "empty/inner/.gitkeep"], "")
     run = node.start(project(source, files | {".gitignore": "*.ini\n*/"}))
-    assert run.result(PATIENCE) == [False, False, True]
-    assert "misses db/, local.ini, raw/, because" in warnings_of(run)
+    with pytest.raises(RunFailed, match=r"misses db/, local\.ini, raw/, because"):
+        run.result(PATIENCE)
 
 
 def test_a_late_subworkflow_follows_the_paths_in_a_text_file(node, project):

@@ -90,13 +90,6 @@ def test_exactly_the_steps_with_an_old_result_have_a_warning(node, project, tmp_
     assert sorted(warning["message"].split()[4] for warning in warnings) == stale
 
 
-def test_the_warning_does_not_fail_a_workflow_with_fail_on_warning(node, project, tmp_path):
-    (tmp_path / "out/a").write_text("a")
-    source = '@tutti.step(cache="1h")\ndef read(): return open(f"{OUT}/a").read()\ndef main(): return read()'
-    run = node.start(project(source, fail_on_warning=True))
-    assert (run.result(PATIENCE), run.warnings()[0]["reason"]) == ("a", "file_not_in_key")
-
-
 def test_a_file_that_is_left_out_on_purpose_gets_no_warning(node, project, tmp_path):
     (tmp_path / "out/a").write_text("a")
     node.request("PUT", "/secrets?name=key", {"value": "hunter2"})

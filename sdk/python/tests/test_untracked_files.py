@@ -23,7 +23,6 @@ from packing_cases import (
 )
 from test_project import write
 from test_project_directory import flow
-from test_run_files import warnings_of
 
 import tutti
 from tutti._project import git_index
@@ -316,8 +315,8 @@ def test_a_step_that_misses_an_untracked_file_says_so(
     checkout(pathlib.Path.cwd(), {"data/old.csv": ""})
     assert node.start(workflow).result(PATIENCE) == 2
     with tutti.Client(node.url) as client:
-        assert (run := client.start(workflow)).result(PATIENCE) == 1
-        assert "misses data/new.csv" in warnings_of(run)
+        with pytest.raises(RunFailed, match=r"misses data/new\.csv"):
+            client.start(workflow).result(PATIENCE)
         with pytest.raises(RunFailed, match="git add"):
             client.start(workflow, "data/new.csv").result(PATIENCE)
 

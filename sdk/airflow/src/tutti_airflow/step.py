@@ -25,7 +25,7 @@ from types import TracebackType
 
 import tutti
 from tutti._runtime.leftovers import Leftovers
-from tutti._runtime.run_warnings import warn
+from tutti._runtime.missing_variables import guarding_variables
 from tutti.errors import TuttiError
 from tutti_airflow import environment
 from tutti_airflow.errors import Rejected
@@ -121,27 +121,21 @@ def _enter_repository(attempt: Attempt, bundle: str) -> None:
     parsing.adopt_folder()
 
 
-def _report_missing_variables(file: str) -> None:
-    if missing := [
-        name for name in bundled_folder().variables.get(file, ()) if name not in os.environ
-    ]:
-        warn(
-            "env_missing",
-            f"{file} reads {', '.join(missing)}, which only the push had. Set each under [env] in tutti-airflow.toml",
-        )
-
-
 def _call(function: Callable[[Attempt], None], task: str) -> None:
     bundle, output = os.environ["TUTTI_BUNDLE"], os.environ["TUTTI_OUTPUT"]
     try:
         _enter_repository(attempt := Attempt(dict(tutti.current().params), task), bundle)
         has_own_tmp = work_directory.is_isolated(attempt.instance.params)
-        with work_directory.reporting_lost_writes(
-            bundle, bool(bundled_folder().home or bundled_folder().in_place), has_own_tmp
-        ) as attempt.working_files:
+        with (
+            work_directory.reporting_lost_writes(
+                bundle, bool(bundled_folder().home or bundled_folder().in_place), has_own_tmp
+            ) as attempt.working_files,
+            guarding_variables(
+                bundled_folder().variables.get(attempt.spec.file, ()),
+                "which only the push had. Set each under [env] in tutti-airflow.toml, or list it in node_variables",
+            ),
+        ):
             function(attempt)
-        # Only now, because the file may set them itself.
-        _report_missing_variables(attempt.spec.file)
     except TuttiError as error:
         vars(error).setdefault("tutti_platform", is_outage(error))
         raise

@@ -167,9 +167,7 @@ def _check(dag: Dag, workflow_id: str, findings: Findings) -> None:
             f"dag_id must have at most 128 ASCII characters, and must not be {names.STATE_WORKFLOW}"
         )
     if dag.fail_fast and any(task.lifecycle not in (None, "SETUP") for task in dag.tasks.values()):
-        findings.errors.append(
-            "fail_fast is not supported with teardown tasks, which would not run"
-        )
+        findings.errors.append("fail_fast is not supported with teardown tasks")
     if min(dag.max_active_runs, dag.max_active_tasks) < 1:
         findings.errors.append(
             "max_active_runs and max_active_tasks must be at least 1. To hold runs, use tutti workflow pause"

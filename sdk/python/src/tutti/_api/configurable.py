@@ -12,6 +12,15 @@ if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
 
 
+# Without these, a call takes longer or fails, but cannot return another result.
+HARMLESS_OPTIONS = frozenset(
+    {"retries", "retry_on", "backoff", "backoff_factor", "backoff_max", "timeout", "wait_timeout"}
+    | {"timeout_retries", "platform_retries", "failure_mode", "description", "priority"}
+    | {"warm", "reuse", "project_secrets", "cpus", "memory_mb"}
+    | {"cache", "cache_version", "cache_ignore", "cache_files"}
+)
+
+
 def lost_options_text(called: Any, names: Iterable[str]) -> str:
     """For a step or a workflow that a step calls."""
     return (

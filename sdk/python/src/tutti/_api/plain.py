@@ -182,8 +182,8 @@ def run_coroutine(coroutine: Coroutine[Any, Any, Any]) -> Any:
 
 @contextlib.contextmanager
 def _without_options(called: Any, options: dict[str, Any]) -> Iterator[None]:
-    """Wraps a call whose `options` do not apply. Inside a running step, that gives the run a
-    warning.
+    """Wraps a call whose `options` do not apply. Inside a running step, it fails if one of them
+    could change its result.
     """
     current()._note_nested_call(called, options, has_failed=False)
     try:

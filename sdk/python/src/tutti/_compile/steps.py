@@ -55,6 +55,7 @@ from tutti._compile.step_options import (
     reuses_interpreter,
 )
 from tutti._files.wiring import Wiring
+from tutti._runtime import missing_variables
 from tutti._runtime.context import CONTEXT_FIELDS, CONTEXT_PARAM, RUN_PARAM
 from tutti._runtime.retries import exception_names
 from tutti._trace.clock import clock_default
@@ -411,6 +412,7 @@ class StepWriter:
                     node.warnings
                     | self._entry.missed_state(node.target.function, bool(node.driver))
                 ),
+                "variables": list(missing_variables.guarded),
             }
             plan |= (
                 {"watch": {name: value for name, value in watch.items() if value}}

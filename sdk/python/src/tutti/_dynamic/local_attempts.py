@@ -8,6 +8,7 @@ import asyncio
 import contextlib
 import copy
 import datetime as dt
+import functools
 import inspect
 import re
 import signal
@@ -18,6 +19,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from tutti._api.active import active_tracer, in_local_call
+from tutti._api.configurable import HARMLESS_OPTIONS
 from tutti._api.context import current, direct_call, direct_checkpoints, job_context
 from tutti._api.endings import Reschedule
 from tutti._compile.dynamic import DRIVER_DEFAULTS
@@ -25,7 +27,6 @@ from tutti._dynamic.exits import reject
 from tutti._dynamic.fibers import run_in_main_thread
 from tutti._launcher.failure import format_failure
 from tutti._runtime.retries import exception_names, limit_retries
-from tutti._runtime.run_warnings import warn
 from tutti._trace.graph import Node
 from tutti.errors import TuttiError
 
@@ -34,11 +35,6 @@ _APPLIED = frozenset(
     {"retries", "retry_on", "backoff", "backoff_factor", "backoff_max", "timeout"}
     | {"timeout_retries", "platform_retries", "failure_mode", "description", "priority"}
     | {"warm", "reuse", "project_secrets"}
-)
-# Without these, the function would run with other code, credentials or permissions.
-_REQUIRED = frozenset(
-    {"image", "kubernetes", "packages", "secrets", "env", "run_as", "sandbox", "labels", "gpus"}
-    | {"working_dir"}
 )
 _UNIT_SECONDS = {"ms": 0.001, "mil": 0.001, "w": 604_800, "d": 86_400, "h": 3600, "m": 60, "s": 1}
 _DURATION_PART = r"\s*(\d+\.?\d*|\.\d+)\s*(ms|mil|[wdhms]|$)[a-z]*[\s,]*"
@@ -59,6 +55,11 @@ def _seconds(duration: Any) -> float:
     )
 
 
+@functools.cache
+def _log_once(text: str) -> None:
+    print(text, file=sys.stderr)
+
+
 def lost_options(node: Node, defaults: Mapping[str, Any]) -> list[str]:
     """The options that need a process of their own. `defaults` are the `step_defaults`, some of
     which the workflow's process has.
@@ -73,19 +74,18 @@ def lost_options(node: Node, defaults: Mapping[str, Any]) -> list[str]:
 
 
 def check_local_options(node: Node, defaults: Mapping[str, Any], cause: str) -> None:
-    """Rejects or reports the `lost_options`."""
+    """Rejects the `lost_options` that could change the result, and logs the others."""
     lost = lost_options(node, defaults)
     problem = f"{node.name} runs in the workflow's own process, because {cause}"
-    if required := sorted(_REQUIRED.intersection(lost)):
+    if required := sorted(set(lost) - HARMLESS_OPTIONS):
         advice = ", or move the option to step_defaults" if required[0] in DRIVER_DEFAULTS else ""
         reject(
             f"{problem}, so it cannot have the option {required[0]}. Create the object inside the steps that use it{advice}",
             node.location,
         )
     if lost:
-        warn(
-            "options_ignored",
-            f"{problem}, so it runs without its options {', '.join(lost)}. To apply them, create the object inside the step",
+        _log_once(
+            f"{problem}, so it runs without its options {', '.join(lost)}. To apply them, create the object inside the step"
         )
 
 
@@ -122,9 +122,8 @@ class Attempts:
             and threading.current_thread() is not threading.main_thread()
         ):
             self._timeout = 0
-            warn(
-                "options_ignored",
-                f"{node.name} runs without its timeout, because its SQLite connection belongs to an iteration of tutti.each. Use a plain `for`",
+            _log_once(
+                f"{node.name} runs without its timeout, because its SQLite connection belongs to an iteration of tutti.each. Use a plain `for`"
             )
         self._retry_on = options.get("retry_on") and exception_names(
             options["retry_on"], node.location

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 import traceback
 
-from tutti._runtime.run_warnings import warn
 from tutti._values import project_directory
 from tutti._values.project_copy import ProjectCopy
 from tutti._values.project_directory import IN_PLACE_HINT, is_below
@@ -18,10 +18,10 @@ def explain_missing_file(error: Exception) -> None:
     if (project := ProjectCopy.current) and re.search(
         r"(?i)git ?repo|rev-parse", "".join(traceback.format_exception_only(error))
     ):
-        warn(
-            "files_ignored",
+        print(
             "a step's copy of the project has no .git. Find the root relative to Path(__file__), and pass a commit as an "
             f"argument. {IN_PLACE_HINT}",
+            file=sys.stderr,
         )
     if not isinstance(error, FileNotFoundError):
         return

@@ -1,10 +1,9 @@
-"""Notices that a glob, a listing, a test or a read misses files that Git ignores. The step may
-continue without them.
+"""Notices that a glob, a listing, a test or a read misses files that Git ignores.
 
 A push leaves such files out of the bundle. Opening one would fail, but a glob simply finds nothing,
 and the step succeeds with the wrong result. `Searches` watches the step's searches through an audit
-hook, and matches their patterns against the names that the push has left out, so that the user can
-get a warning.
+hook, and matches their patterns against the names that the push has left out, so that the step
+fails instead.
 """
 
 from __future__ import annotations

@@ -20,9 +20,11 @@ from __future__ import annotations
 import contextlib
 import os
 import re
+import sys
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, ClassVar
 
+from tutti._api.endings import Ending
 from tutti._files import state
 from tutti._files.changes import (
     Changes,
@@ -43,7 +45,7 @@ from tutti._values.project_copy import IGNORED_FILE, ProjectCopy, is_among, outp
 from tutti._values.project_directory import IN_PLACE_HINT, KEEP_STATE_HINT
 from tutti._values.secrets import Secrets
 from tutti._values.store import BlobStore, file_states
-from tutti.errors import TuttiError
+from tutti.errors import Fatal, TuttiError
 
 
 def warn_about_conflicts(names: Collection[str]) -> None:
@@ -66,23 +68,35 @@ def _warn_about_losses(losses: Mapping[str, str]) -> None:
 
 @contextlib.contextmanager
 def observed_searches() -> Iterator[None]:
-    """Warns if the step searches for files, and would have found some that the push has
-    left out.
-    """
+    """Fails a step whose search for files would have found some that the push has left out."""
     if not (project := ProjectCopy.current) or not (ignored := project.names_in(IGNORED_FILE)):
         yield
         return
     searches = Searches(project.root, ignored)
     try:
         yield
-    finally:
+    except Exception:
+        # The files may explain the step's own error.
         if names := searches.finish():
-            warn(
-                "files_ignored",
-                f"a search for files misses {listed(names)}, because a push leaves out what Git ignores or does not "
-                "track. Add the line !NAME to .tuttiignore to include a file or directory, or NAME if steps do not need it. "
-                + IN_PLACE_HINT,
-            )
+            print(_missed_files_text(names), file=sys.stderr)
+        raise
+    except Ending:
+        _reject_missed_files(searches)
+        raise
+    _reject_missed_files(searches)
+
+
+def _missed_files_text(names: Collection[str]) -> str:
+    return (
+        f"a search for files misses {listed(names)}, because a push leaves out what Git ignores or does not "
+        "track. Add the line !NAME to .tuttiignore to include a file or directory, or NAME if steps do not need it. "
+        + IN_PLACE_HINT
+    )
+
+
+def _reject_missed_files(searches: Searches) -> None:
+    if names := searches.finish():
+        raise Fatal(_missed_files_text(names))
 
 
 class StepFiles:

@@ -289,10 +289,7 @@ def stays_behind_notice(
 
 
 def _check_in_run(compiled: Compiled, names: list[str]) -> None:
-    """Makes steps warn in the run if their node or image does not set these variables.
-
-    If the first step is an uncached Python step, it runs in every run, so only that one checks.
-    """
+    """Makes a step fail if it reads one of these variables, and its node or image does not set it."""
     # Drop the variables that a step's options set. The caller has searched the definition, but the
     # calls of a dynamic workflow are not in it.
     options = [getattr(found, "_options", {}) for found in reachable(compiled.workflow.function)]
@@ -301,11 +298,7 @@ def _check_in_run(compiled: Compiled, names: list[str]) -> None:
         for name in names
         if not any(name in own.get(option, ()) for own in options for option in ("env", "secrets"))
     ]
-    calls = [params for params, _ in compiled.code.calls] if names else []
-    first = compiled.definition["workflow"]["steps"][0].get("step", {})
-    for params in [
-        params for params in calls if params is first.get("params") and "cache" not in first
-    ] or calls:
+    for params, _ in compiled.code.calls if names else ():
         runner = params["python"]["value"]["runner"]
         plan = json.loads(runner["value"])
         plan.setdefault("watch", {})["variables"] = names[:VARIABLES_MAX]
@@ -362,7 +355,8 @@ def omitted_variables(
         # The temporary server of `tutti run` has stopped by then, but the next one gets the values.
         where = " while a server such as `tutti dev` is running" if is_local else ""
         warnings.append(
-            f"{file} is not in the bundle, so steps do not get {listed} from it. Run {command}{where}, and push again. {IN_PLACE_HINT}"
+            f"{file} is not in the bundle, so steps do not get {listed} from it, and fail if they read one. "
+            f"Run {command}{where}, and push again. {IN_PLACE_HINT}"
         )
     if b"dotenv_values(" in code and b"os.environ" not in code:
         warnings.append(

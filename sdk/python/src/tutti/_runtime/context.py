@@ -10,11 +10,12 @@ from __future__ import annotations
 
 import json
 import os
+import sys
 import time
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
-from tutti._api.configurable import lost_options_text
+from tutti._api.configurable import HARMLESS_OPTIONS, lost_options_text
 from tutti._api.context import Context
 from tutti._runtime.run_warnings import warn
 from tutti._values.secrets import secrets_of_step
@@ -72,6 +73,7 @@ class StepContext(Context):
         self._external_id = os.environ.get("TUTTI_EXTERNAL_ID", "")
         self.masked_values = secrets_of_step()
         self.step_options: Mapping[str, Any] = {}  # Those of its decorator.
+        self._logged_calls: set[str] = set()
         if call := os.environ.get("TUTTI_CALL"):
             self._call = (
                 int(call),
@@ -92,13 +94,20 @@ class StepContext(Context):
             for name, value in options.items()
             if (name in _FAILURE_OPTIONS) == has_failed and not self._is_in_effect(name, value)
         ]:
-            warn("options_ignored", f"inside a step, {lost_options_text(called, lost)}")
+            required = [name for name in lost if name not in HARMLESS_OPTIONS]
+            if required and not has_failed:
+                raise Fatal(f"inside a step, {lost_options_text(called, required)}")
+            if (text := lost_options_text(called, lost)) not in self._logged_calls:
+                self._logged_calls.add(text)
+                print(f"inside a step, {text}", file=sys.stderr)
 
     def _is_in_effect(self, option: str, value: Any) -> bool:
         if not value or option in ("description", "priority", "warm", "reuse", "platform_retries"):
             return True
         if option == "env":
             return all(os.environ.get(name) == str(text) for name, text in value.items())
+        if option == "secrets" and all(name in os.environ for name in value):
+            return True
         return bool(self.step_options.get(option) == value)
 
     def _attach(self, name: str, content: bytes) -> None:

@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import importlib
 import io
 import os
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
+from contextlib import AbstractContextManager
 from typing import Any
 
 from tutti._api.context import current
 from tutti._runtime.context import StepContext
 from tutti._runtime.in_place import is_in_place
+from tutti._runtime.missing_variables import guarding_variables
 from tutti._runtime.process import StepStopped
-from tutti._runtime.run_warnings import warn
 from tutti._runtime.seeds import process_seeds
 from tutti._values import project_directory
 from tutti._values.names import resolve
@@ -95,19 +95,12 @@ def import_modules(plan: dict[str, Any]) -> None:
             )
 
 
-@contextlib.contextmanager
-def checked_variables(plan: dict[str, Any]) -> Iterator[None]:
-    """Surrounds the imports, which may set the variables of .env, or fail for lack of them."""
-    try:
-        yield
-    finally:
-        expected = plan.get("watch", {}).get("variables", ())
-        if names := [name for name in expected if name not in os.environ]:
-            warn(
-                "env_missing",
-                f"steps run without {', '.join(names[:5])} from .env, which is not uploaded. Run `tutti secret import .env`, and "
-                f"push again. {IN_PLACE_HINT}",
-            )
+def checked_variables(plan: dict[str, Any]) -> AbstractContextManager[None]:
+    return guarding_variables(
+        plan.get("watch", {}).get("variables", ()),
+        "which it does not get from .env, because that file is not uploaded. Run `tutti secret import .env`, or "
+        f"set the variable with env=, and push again. {IN_PLACE_HINT}",
+    )
 
 
 def explain_missing_module(error: Exception, is_python_workflow: bool) -> None:

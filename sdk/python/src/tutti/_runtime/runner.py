@@ -128,7 +128,8 @@ def _run_step(params: dict[str, Any]) -> None:
                         from tutti._cache.observed_files import recording
 
                         stack.enter_context(recording(inputs.get(FILES_INPUT)))
-                    with checked_imports(), checked_variables(plan):
+                    stack.enter_context(checked_variables(plan))
+                    with checked_imports():
                         function = _enter_function(stack, params, plan, codec, changes)
                     with summaries.timing_function():
                         outputs = run_function(
