@@ -202,7 +202,7 @@ public abstract sealed class Step<S extends Step<S>> permits Task, Loop, Subwork
     }
     String name = waiting.passedNames.computeIfAbsent(type + code, key -> {
       String unused = scope.root().unusedVariable();
-      waiting.addParam(unused, Json.object("type", type.toString(), "expression", code));
+      waiting.addParam(unused, Value.expressionParam(type, code));
       return unused;
     });
     return "params[" + Sel.quote(name) + "]";

@@ -66,9 +66,18 @@ public sealed class Value<T> permits Param, Output {
     return code.apply(reader);
   }
 
+  static JsonObject expressionParam(Type<?> type, String code) {
+    JsonObject param = Json.object("type", type.toString(), "expression", code);
+    // Otherwise a branch that an iteration has not taken adds a zero.
+    if (code.contains("params.getFromForeach(")) {
+      param.addProperty("taken_only", true);
+    }
+    return param;
+  }
+
   JsonObject toParam(Step<?> reader) {
     if (constant == null) {
-      return Json.object("type", type.toString(), "expression", code(reader));
+      return expressionParam(type, code(reader));
     }
     // Only a value with a dollar sign needs the field literal.
     return constant.toString().contains("$") ? Json.object("literal", constant) : Json.object("type", type.toString(), "value", constant);
