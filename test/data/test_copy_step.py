@@ -234,11 +234,11 @@ def written():
     assert download(node, "written", "out.csv") == b"n\n1\n"
 
 
-def test_a_warning_about_a_file_does_not_fail_a_strict_run(node, tmp_path):
+def test_a_warning_about_a_file_names_only_what_was_guessed(node, tmp_path):
     (tmp_path / "in.json").write_bytes('{"items": [{"city": "Köln"}]}'.encode("cp1252"))
     source = f"path: {tmp_path}/in.json, records: ''"
     job = f"id: a, copy: {{from: {{{source}}}, to: {{path: out.csv}}}}"
-    node.run(workflow("copy-doubt", job) + "  fail_on_warning: true\n")
+    node.run(workflow("copy-doubt", job))
     warnings = str(node.get("/workflows/copy-doubt/instances/1/runs/1/progress")["warnings"])
     assert "from.encoding" in warnings and "from.records" not in warnings
 

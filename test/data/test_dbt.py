@@ -52,7 +52,6 @@ def test_the_example_runs_from_a_bundle(node, project):
         (ROOT / "examples/dbt.yaml")
         .read_text()
         .replace("dbt: {project", f"dbt: {{program: {DBT}, project")
-        .replace("  owner: ana\n", "  owner: ana\n  fail_on_warning: true\n")
     )
     (project.parent / "dbt.yaml").write_text(example)
     summary = node.tutti("run", project.parent / "dbt.yaml").stdout

@@ -20,7 +20,7 @@ WRITES = {
 def run_with(node, url, job):
     for connection in ({"name": "db", "url": url}, {"name": "memory", "url": "duckdb:///:memory:"}):
         node.tutti("push", node.file(f"connection: {json.dumps(connection)}"))
-    return Run(node, {"job": {"id": "a"} | job}, fail_on_warning=True).succeeded()
+    return Run(node, {"job": {"id": "a"} | job}).succeeded()
 
 
 def warnings_of(run):

@@ -48,11 +48,10 @@ def test_the_examples_of_the_page_run(node: Node) -> None:
         node.tutti("template", "push", file)
     (node.folder / "code").mkdir()
     program = node.folder / "code/examples.py"
-    for arguments, warns in (("", True), ('tutti_defaults=["keep_days"]', False)):
-        program.write_text(PROGRAM.replace("ARGUMENTS", arguments))
-        warnings = node.tutti("push", program).stderr
-        assert ("[keep_days] gets the template's default" in warnings) == warns
-        assert ("tutti_defaults" in warnings) == warns
+    program.write_text(PROGRAM.replace("ARGUMENTS", ""))
+    assert "[keep_days] gets the template's default" in node.tutti("push", program, code=4).stderr
+    program.write_text(PROGRAM.replace("ARGUMENTS", 'tutti_defaults=["keep_days"]'))
+    node.tutti("push", program)
     with closing(sqlite3.connect(path, isolation_level=None)) as database:
         database.executescript(
             "create table orders (id integer); insert into orders values (1), (2);"

@@ -186,7 +186,7 @@ def test_breaking_another_team_needs_a_flag(project, file, changed, keys, job):
 def test_a_plan_names_the_follower_of_a_workflow_that_it_retires(project):
     follower = {"b": flow("b", 'start_on: {"workflow:PROJECT.a/failed": {}}')}
     assert not kinds(project.deploy(follower | {"a": flow("a")}))
-    assert kinds(project.deploy(follower, prune=True)) == ["AFFECTED_DEPENDENT"]
+    assert kinds(project.deploy(follower, prune=True, dry_run=True)) == ["BROKEN_DEPENDENT"]
 
 
 def test_a_plan_names_the_consumer_of_a_signal_that_loses_its_last_producer(project):
@@ -196,7 +196,7 @@ def test_a_plan_names_the_consumer_of_a_signal_that_loses_its_last_producer(proj
             name: flow(name, job="job: {id: a, type: noop, announce: {PROJECT.done: {n: 1}}}")
         }
         assert not kinds(project.deploy(consumer | producer, prune=True))
-    assert kinds(project.deploy(consumer, prune=True)) == ["AFFECTED_DEPENDENT"]
+    assert project.reason("?prune=true", project.manifest(consumer)) == "breaking_deployment"
 
 
 def test_misspelled_names_fail_a_strict_validation(node, tmp_path):

@@ -271,18 +271,27 @@ def test_a_sandbox_outlives_its_server_and_dies_with_its_supervisor(start_node):
 def test_without_options_steps_run_as_before_and_the_new_names_stay_params(node):
     step = Step(
         node,
-        f"test -d {node.data} && echo $$(id -u) $$run_as $$sandbox $$container",
-        run_as="etl",
+        f"test -d {node.data} && echo $$(id -u) $$sandbox $$container",
         sandbox="dev",
         container={"name": "x"},
     )
-    assert step.output() == f'{os.geteuid()} etl dev {{"name":"x"}}\n'
-    assert "run_as has no effect" in step.end
-    assert "run_as has no effect" in node.tutti("get", step.name, 1, "-o", "text").stdout
+    assert step.output() == f'{os.geteuid()} dev {{"name":"x"}}\n'
 
 
-def test_an_ignored_account_fails_no_workflow_with_fail_on_warning(node):
-    node.run(definition("careful", [job("true", run_as="etl")], fail_on_warning=True))
+def test_a_push_rejects_isolation_that_would_not_apply(node):
+    def rejection(source):
+        return node.tutti("push", node.file(source), code=4).stderr
+
+    assert "cannot run as [etl]" in rejection(definition("own", [job("true", run_as="etl")]))
+    assert "cannot run as [etl]" in rejection(definition("all", [job("true")], run_as="etl"))
+    boxed = definition("boxed", [job("true")], params={"sandbox": {"network": False}})
+    assert "do not apply as params of the workflow" in rejection(boxed)
+    node.run(definition("same", [job("true", run_as=os.geteuid())], fail_on_warning=True))
+
+
+def test_a_local_server_runs_a_workflow_for_another_account_as_its_user(start_node):
+    step = job(f"test $(id -u) = {os.geteuid()}", run_as="etl")
+    start_node("--local-server=true").run(definition("tried", [step], fail_on_warning=True))
 
 
 @maestro_format()

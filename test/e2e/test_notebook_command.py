@@ -23,7 +23,8 @@ def run(node, name, init_command, code=0, **params):
         "tutti: 2\nworkflow: " + json.dumps({"id": name, "owner": "ana", "jobs": [{"job": job}]}),
         code=code,
     )
-    return json.loads(node.tutti("logs", name, "latest", "a", "-o", "text").stdout or "{}")
+    log = node.tutti("logs", name, "latest", "a", "-o", "text").stdout
+    return {"error": log} if log.startswith("error: ") else json.loads(log or "{}")
 
 
 @pytest.mark.parametrize(
@@ -48,21 +49,17 @@ def test_no_built_in_value_hides_a_parameter(node):
 
 
 @pytest.mark.parametrize(
-    ("name", "tags", "params", "warning"),
+    ("name", "tags", "params", "failure"),
     [
         ("untagged", [], {"region": "eu"}, "overwrites the parameters region"),
-        ("unused", [], {"day": 5}, None),
-        ("owned", ["parameters"], {"region": "eu"}, "replaced the default"),
+        ("equal", [], {"region": "all", "limit": 3, "day": 5}, None),
+        ("owned", ["parameters"], {"region": "eu"}, "would replace the default"),
         ("given", ["parameters"], {"owner": "acme"}, None),
     ],
 )
-def test_a_replaced_value_is_a_warning_of_the_run(node, name, tags, params, warning):
-    cell = {
-        "cell_type": "code",
-        "metadata": {"tags": tags},
-        "source": ["region = 'all'; owner = 'finance'"],
-    }
-    executed = node.file(json.dumps({"cells": [cell]}), "executed.ipynb")
-    run(node, name, f'cp {executed} "$tutti_notebook"', **params)
-    found = node.get(f"/workflows/{name}/instances/1/runs/1/progress").get("warnings")
-    assert warning in str(found) if warning else not found
+def test_a_notebook_that_would_replace_a_value_does_not_run(node, name, tags, params, failure):
+    source = ["region = 'all'\n", "limit = 3\n", "owner = 'finance'"]
+    cell = {"cell_type": "code", "metadata": {"tags": tags}, "source": source}
+    notebook = node.file(json.dumps({"cells": [cell]}), "input.ipynb")
+    log = run(node, name, f"cp {notebook} a.ipynb", 1 if failure else 0, **params)
+    assert failure in log["error"] if failure else params.items() <= log.items()

@@ -176,8 +176,9 @@ def test_a_dry_run_shows_the_schedules_and_binds_the_push(here):
             "[shcema], which no workflow",
         ),
         ("tutti.yaml", "project: {name: bad, exlude: []}", "tutti.yaml:1:"),
+        ("sink.yaml", "sink: {name: [", "sink.yaml"),
     ],
-    ids=range(14),
+    ids=range(15),
 )
 def test_push_and_validate_reject_the_same_projects(here, name, text, message):
     here.write({"tutti.yaml": "project: {name: bad}", "a.yaml": workflow("bad.a"), name: text})

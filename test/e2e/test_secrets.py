@@ -293,6 +293,7 @@ def test_a_pod_gets_a_secret_that_is_masked_after_a_rotation_and_a_restart(start
         assert variables["PW"]["valueFrom"] == {
             "secretKeyRef": {"name": name, "key": "PW", "optional": False}
         }
+        assert variables["TUTTI_TLS_SERVER_NAME"]["valueFrom"]["secretKeyRef"]["name"] == name
         assert (
             variables["F"]["value"]
             == pod["spec"]["containers"][0]["volumeMounts"][0]["mountPath"] + "/F"

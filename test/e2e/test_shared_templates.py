@@ -311,7 +311,7 @@ def old_form(param, step_type="Shell"):
     )
 
 
-def test_a_mismatch_with_maestros_form_fails_only_in_the_strict_format(node):
+def test_a_mismatch_with_maestros_form_fails_the_push(node):
     def user(name, job, argument):
         if name == "e2":
             return document("workflow", name, f"job: {{id: a, {job}, params: {{{argument}}}}}")
@@ -321,18 +321,16 @@ def test_a_mismatch_with_maestros_form_fails_only_in_the_strict_format(node):
     push(node, old_form("keep_days"), "template")
     missing = "type: Shell, sub_type: old, sub_type_version: v9, script: date"
     with maestro_format():
-        for name, code in (("e1", 0), ("e2", 4)):
+        for name in ("e1", "e2"):
             for job, argument, message in (
                 ("type: old", "keep_day: 1", "[keep_day] is not declared"),
                 (missing, "", "[v9]: it does not exist"),
             ):
-                assert message in push(node, user(name, job, argument), code=code)
+                assert message in push(node, user(name, job, argument), code=4)
             assert "warning" not in push(node, user(name, "type: old", "keep_days: 1"))
     assert "breaks the workflow [e1]" in push(node, old_form("days"), "template")
-    for name, code in (("e1", 0), ("e2", 1)):
-        assert "[keep_days] is not declared" in text_of(
-            node.tutti("run", name, "-o", "text", code=code)
-        )
+    node.tutti("run", "e1")
+    assert "[keep_days] is not declared" in text_of(node.tutti("run", "e2", "-o", "text", code=1))
     push(
         node,
         document("workflow", "e2", "job: {id: a, type: old, params: {days: $n}}", "params: {n: 5}"),
@@ -340,10 +338,7 @@ def test_a_mismatch_with_maestros_form_fails_only_in_the_strict_format(node):
     assert run_log(node, "e2") == "5\n"
     node.tutti("template", "delete", "old", "--force")
     node.tutti("run", "e1", code=1)
-    assert (
-        "job template [old]: it does not exist"
-        in node.tutti("run", "errors", "e1", "-o", "text").stdout
-    )
+    assert "check the job template [old]" in node.tutti("run", "errors", "e1", "-o", "text").stdout
     with maestro_format():
         assert "was deleted" in push(node, user("e1", "type: old", ""), code=4)
 

@@ -114,7 +114,7 @@ def test_lineage_does_not_deny_the_runs_that_it_hides(
     assert (event["started"], event["started_visible_only"]) == ([], True)
 
 
-def test_a_single_push_names_the_consumer_of_a_dropped_param(
+def test_a_push_that_drops_the_param_of_another_teams_consumer_is_rejected(
     node: LoginNode, shop: Team, books: Team
 ) -> None:
     grant(node, f"project:{books.name}", f"view signal:{shop.name}/orders")
@@ -124,8 +124,10 @@ def test_a_single_push_names_the_consumer_of_a_dropped_param(
     assert needs not in shop.tutti("push", shop.write("load", LOAD.replace("1}", "1, date: 1}")))
     renamed = shop.write("load", LOAD.replace("day", "date"))
     assert needs in shop.tutti("validate", "--remote", "--strict", renamed)
-    pushed = shop.tutti("push", renamed)
-    assert needs in pushed and "private" not in pushed
+    for target in (renamed, shop.directory):
+        rejection = shop.tutti("push", target, code=4)
+        assert needs in rejection and "--allow-breaking" in rejection and "private" not in rejection
+    assert needs in shop.tutti("push", renamed, "--allow-breaking")
 
 
 def test_a_single_push_of_a_template_names_the_consumers_of_its_events(node: LoginNode) -> None:
@@ -149,20 +151,21 @@ def test_a_single_push_of_a_template_names_the_consumers_of_its_events(node: Log
     ids=["workflow", "loop"],
 )
 def test_both_remedies_for_a_param_that_is_not_passed_work(books: Team, body: str) -> None:
-    def deploy(arguments: str, expected: int) -> str:
+    def deploy(arguments: str, expected: int, code: int = 0) -> str:
         check = f"job: {{id: b, type: shell, script: 'test $trim__kept = {expected}'}}"
         call = f"job: {{id: trim, type: SHOP.trim, params: {{{arguments}}}}}, {check}"
         books.write("archive", body.replace("CALL", call))
-        output = books.deploy()
-        books.tutti("run", f"{books.name}.archive")
+        output = books.deploy(code)
+        if code == 0:
+            books.tutti("run", f"{books.name}.archive")
         return output
 
-    passed, default = re.findall(r"'([^' ]+: [^' ]+)'", deploy("", 30))
+    passed, default = re.findall(r"'([^' ]+: [^' ]+)'", deploy("", 30, code=4))
     for target in (books.directory, books.directory / "archive.yaml"):
-        assert passed in books.tutti("validate", "--remote", "--strict", target)
+        assert passed in books.tutti("validate", "--remote", target, code=4)
     assert "warning" not in deploy(passed, 3650)
     assert "warning" not in deploy(default, 30)
-    assert "[keep_day], which is no param" in deploy(default.replace("days", "day"), 30)
+    assert "[keep_day], which is no param" in deploy(default.replace("days", "day"), 30, code=4)
 
 
 def test_a_new_param_of_a_template_names_the_callers_that_have_it(shop: Team, books: Team) -> None:
@@ -170,20 +173,21 @@ def test_a_new_param_of_a_template_names_the_callers_that_have_it(shop: Team, bo
     books.write("other", "jobs: [job: {id: a, type: SHOP.trim}]")
     assert "warning" not in books.deploy()
     shop.write("trim", TRIM.replace("keep_days: 30", "keep_days: 30, region: us"), "template")
-    [line] = [line for line in shop.deploy().splitlines() if "does not pass a new param" in line]
+    [line] = [line for line in shop.deploy(4).splitlines() if "does not pass a new param" in line]
     assert f"{books.name}.archive" in line
+    shop.tutti("push", shop.directory, "--allow-breaking")
     shop.write("trim", TRIM.replace("keep_days: 30", "keep_days: 31, region: us"), "template")
     assert "does not pass" not in shop.deploy()
 
 
 def test_a_pushed_template_names_the_callers_that_have_its_new_param(node: LoginNode) -> None:
-    def push(params: str) -> str:
+    def push(params: str, code: int = 0) -> str:
         file = node.folder / "tidy.yaml"
         file.write_text(
             f"tutti: 2\ntemplate: {{id: tidy, params: {{{params}}}, jobs: [job: {{id: a, type: noop}}]}}"
         )
         variables = {"TUTTI_SERVER": node.url, "TUTTI_TOKEN": node.admin_token}
-        done = tutti_at(node.folder, "template", "push", file, **variables)
+        done = tutti_at(node.folder, "template", "push", file, code=code, **variables)
         return done.stdout + done.stderr
 
     push("days: 1")
@@ -191,11 +195,11 @@ def test_a_pushed_template_names_the_callers_that_have_its_new_param(node: Login
         "tutti: 2\nworkflow: {id: tidies, params: {region: eu}, jobs: [job: {id: a, type: tidy}]}"
     )
     assert "does not pass" not in push("days: 1, mode: soft")
-    assert "[region] gets the template's default" in push("days: 1, region: us")
+    assert "[region] gets the template's default" in push("days: 1, region: us", code=4)
 
 
-def test_a_template_is_warned_about_its_own_call(books: Team) -> None:
+def test_a_template_must_pass_its_own_params_too(books: Team) -> None:
     books.write(
         "all", "params: {keep_days: 90}\n  jobs: [job: {id: a, type: SHOP.trim}]", "template"
     )
-    assert "[keep_days] gets the template's default" in books.deploy()
+    assert "[keep_days] gets the template's default" in books.deploy(code=4)
