@@ -75,7 +75,7 @@ export function retryIterationsAction(
       // The route takes no request ID. The plan keeps a repeated request from being applied.
       return request('POST', `${route}/actions/restart`, {
         ...options,
-        body: { version: restart.version, cause },
+        body: { version: restart.version, keep: restart.keep, cause },
       });
     },
     done(response) {

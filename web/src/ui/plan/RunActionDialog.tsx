@@ -3,6 +3,7 @@ import type { ActionPlan, VersionOffer } from '../../api/types';
 import { showDialog } from '../../lib/feedback';
 import { toJson } from '../../lib/json';
 import { CheckField } from '../Field';
+import { keepableSteps } from './keepableSteps';
 import { PlanDialog } from './PlanDialog';
 import { RunPlanView } from './RunPlanView';
 
@@ -21,7 +22,7 @@ export interface RunAction {
   /** Sends the dry run and the action. Only a restart has a use for `restart`. */
   send: (
     options: { query: Shown & { dry_run?: boolean; plan_id?: string }; signal?: AbortSignal },
-    restart: { version?: number; request_id?: string },
+    restart: { version?: number; keep?: string[]; request_id?: string },
   ) => Promise<unknown>;
   /** Gets the response of the action, and returns the text of the toast. */
   done: (response: unknown) => string;
@@ -40,17 +41,19 @@ export function RunActionDialog({ shown, send, done, input, fields, ...props }: 
   const [offered, setOffered] = useState<Partial<VersionOffer>>({ version_id: props.version });
   const [usesOffered, setUsesOffered] = useState(true);
   const version = usesOffered ? offered.version_id : undefined;
+  const [kept, setKept] = useState<string[]>([]);
+  const keep = kept.length ? kept : undefined;
   async function load({ asShown, signal }: { asShown: boolean; signal: AbortSignal }) {
     const options = { query: { dry_run: true, ...(asShown && shown) }, signal };
-    const plan = (await send(options, { version })) as ActionPlan;
+    const plan = (await send(options, { version, keep })) as ActionPlan;
     if (offered.version_id || !plan.version_offer) return plan;
     setOffered(plan.version_offer);
-    return (await send(options, { version: plan.version_offer.version_id })) as ActionPlan;
+    return (await send(options, { version: plan.version_offer.version_id, keep })) as ActionPlan;
   }
   return (
     <PlanDialog<ActionPlan>
       {...props}
-      input={input === null ? null : toJson([input, usesOffered])}
+      input={input === null ? null : toJson([input, usesOffered, kept])}
       fields={(plan) => (
         <>
           {fields?.(plan)}
@@ -64,11 +67,21 @@ export function RunActionDialog({ shown, send, done, input, fields, ...props }: 
               onChange={setUsesOffered}
             />
           )}
+          {keepableSteps(plan?.run, kept).map((id) => (
+            <CheckField
+              key={id}
+              label={`Keep the finished work of ${id}`}
+              checked={kept.includes(id)}
+              onChange={(keeps) =>
+                setKept(keeps ? [...kept, id] : kept.filter((other) => other !== id))
+              }
+            />
+          ))}
         </>
       )}
       load={load}
       apply={async ({ plan_id, request_id }) =>
-        done(await send({ query: plan_id ? { plan_id } : shown }, { version, request_id }))
+        done(await send({ query: plan_id ? { plan_id } : shown }, { version, keep, request_id }))
       }
       isEmpty={(plan) => !plan.run && !plan.stopped_run_count}
     >
