@@ -111,6 +111,8 @@ caf::expected<planned_request> request_for(const restart& x) {
                            {"request_id", request_uuid(x.request_id)}};
   if (const auto why = put_values(body, "run_params", x.params, value_form::literal))
     return why;
+  if (!x.keep.empty())
+    body["keep"] = boost::json::array(x.keep.begin(), x.keep.end());
   planned_request out{{0, "POST",
                        path_of(x.workflow, x.instance) + "/actions/restart?validate=true",
                        serialize(body)}};

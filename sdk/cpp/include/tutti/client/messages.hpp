@@ -75,6 +75,8 @@ struct restart {
   bool from_beginning = false; ///< else steps that have succeeded do not run again
   std::string plan_id{};
   std::optional<std::int64_t> expected_run{}; ///< the latest one of the instance
+  /// Finished steps that must not run again, although their params have changed.
+  std::vector<std::string> keep{};
 };
 
 struct started {
@@ -167,7 +169,7 @@ TUTTI_CLIENT_FIELDS(push, x.definition, x.request_id, x.plan_id, x.expected_vers
 TUTTI_CLIENT_FIELDS(pushed, x.workflow, x.version);
 TUTTI_CLIENT_FIELDS(start, x.workflow, x.params, x.request_id, x.version);
 TUTTI_CLIENT_FIELDS(restart, x.workflow, x.instance, x.params, x.request_id, x.from_beginning,
-                    x.plan_id, x.expected_run);
+                    x.plan_id, x.expected_run, x.keep);
 TUTTI_CLIENT_FIELDS(started, x.run, x.repeated, x.warnings);
 TUTTI_CLIENT_FIELDS(stop, x.run, x.kill, x.plan_id);
 TUTTI_CLIENT_FIELDS(dry_run, x.action);

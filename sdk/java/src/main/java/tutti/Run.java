@@ -156,19 +156,24 @@ public final class Run {
     return Plans.read(transport.call("PUT", path("actions", "stop") + "?" + Plans.dryRun(transport), null), ActionPlan.class);
   }
 
-  /** Starts a new run of this instance, which repeats the steps that did not succeed. */
+  /** Starts a new run of this instance, which repeats the steps that did not succeed, and those that read a changed argument. */
   public Run restart(Argument... arguments) {
-    return restartWith("", arguments);
+    return restartWith("", null, arguments);
+  }
+
+  /** Like {@link #restart(Argument...)}, but the finished steps with these IDs keep their results. */
+  public Run restartKeeping(List<String> stepIds, Argument... arguments) {
+    return restartWith("", stepIds, arguments);
   }
 
   /** Restarts only if the plan, which was made for the same arguments, still holds. */
   public Run restart(ActionPlan plan, Argument... arguments) {
-    return restartWith("&" + Plans.option(transport, "plan_id", plan.planId()), arguments);
+    return restartWith("&" + Plans.option(transport, "plan_id", plan.planId()), null, arguments);
   }
 
   /** What {@link #restart(Argument...)} would do. Changes nothing. */
   public ActionPlan planRestart(Argument... arguments) {
-    return Plans.read(postRestart("&" + Plans.dryRun(transport), UUID.randomUUID(), arguments), ActionPlan.class);
+    return Plans.read(postRestart("&" + Plans.dryRun(transport), UUID.randomUUID(), null, arguments), ActionPlan.class);
   }
 
   /** Repeats a step and its downstream steps. Returns this run if it is in progress, or else the next one. */
@@ -203,15 +208,16 @@ public final class Run {
         transport.get(Transport.path("workflows", workflowId, "instances", instanceId, "runs", "latest", "summary")));
   }
 
-  private Run restartWith(String query, Argument... arguments) {
+  private Run restartWith(String query, List<String> keep, Argument... arguments) {
     UUID requestId = UUID.randomUUID();
-    postRestart(query, requestId, arguments);
+    postRestart(query, requestId, keep, arguments);
     return new Run(transport, definitionId, transport.get(Transport.path("workflows", workflowId, "requests", requestId)));
   }
 
-  private JsonObject postRestart(String query, UUID requestId, Argument... arguments) {
+  private JsonObject postRestart(String query, UUID requestId, List<String> keep, Argument... arguments) {
     return transport.call("POST", Transport.path("workflows", workflowId, "instances", instanceId, "actions", "restart") + "?validate=true" + query,
-        Json.object("request_id", requestId.toString(), "restart_policy", "RESTART_FROM_INCOMPLETE", "run_params", Deployment.runParams(arguments)));
+        Json.object("request_id", requestId.toString(), "restart_policy", "RESTART_FROM_INCOMPLETE", "keep", keep,
+            "run_params", Deployment.runParams(arguments)));
   }
 
   JsonObject ids() {
