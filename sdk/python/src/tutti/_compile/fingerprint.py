@@ -19,6 +19,7 @@ import dataclasses
 import hashlib
 import importlib.util
 import os
+import re
 import sys
 from collections import Counter
 from collections.abc import Iterator
@@ -71,8 +72,17 @@ def _assignments(namespace: dict[str, Any], name: str, depth: int = 0) -> Iterat
                 )
 
 
+def _named_scripts(source: str, module_file: str) -> Iterator[str]:
+    """Yields the digests of the Python files that the source names, which a subprocess may run."""
+    for name in re.findall(r"[\w./-]+\.py\b", source):
+        paths = (name, os.path.join(os.path.dirname(module_file), name))
+        path = next(filter(os.path.isfile, paths), None)
+        if path and os.path.basename(path) != os.path.basename(module_file):
+            yield files_digest([path])
+
+
 def code_digest(function: Any) -> str:
-    """Covers a function, and the user's functions, classes and globals that it names. Comments and positions do not count."""
+    """Covers a function, and the user's functions, classes, globals and scripts that it names. Comments and positions do not count."""
     parts = set()
     for found in own_functions([function]):
         code = original(found.__code__)
@@ -81,12 +91,10 @@ def code_digest(function: Any) -> str:
             if "<" in found.__qualname__
             else source_of(code.co_filename).statement_at(code.co_firstlineno)
         )
-        parts.add(ast.unparse(statement) if statement else repr(listing(code)))
-        parts.update(
-            text
-            for variable in global_variables(code, found.__globals__)
-            for text in _assignments(variable.target, variable.name)
-        )
+        texts = [ast.unparse(statement) if statement else repr(listing(code))]
+        for variable in global_variables(code, found.__globals__):
+            texts += _assignments(variable.target, variable.name)
+        parts.update(texts, _named_scripts("\n".join(texts), code.co_filename))
     return text_digest(sorted(parts))
 
 

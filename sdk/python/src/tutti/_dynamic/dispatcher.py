@@ -324,8 +324,8 @@ class Dispatcher:
             if variables := self._inherited_variables(node):
                 own = node.options.get("env", self._compiler.defaults.get("env")) or {}
                 node.options["env"] = {**variables, **own}
-            # `code` is not part of the identity. It lets a restart warn that it keeps the outcome
-            # of code or files that have changed since.
+            # `code` is not part of the identity. It lets a restart repeat a call whose code or files
+            # have changed since.
             code = _code_digest(node.function)[:8] if node.function and not state.closure else ""
             code = (
                 _files_digest(

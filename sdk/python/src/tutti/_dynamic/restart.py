@@ -10,6 +10,7 @@ kept if all of these apply:
 
 - It succeeded, or it failed and the function continued afterwards. A restart of the failed calls
   keeps no such failure, except of a call that was canceled.
+- Its code is the same, or the user keeps it.
 - It started after the *horizon*, which is the last kept outcome that the function has seen again.
   Once the function sees a new outcome, nothing later in that lane is kept, because it may depend on
   the new one.
@@ -103,7 +104,8 @@ class EarlierRun:
     """The log of the earlier generation, against which the restart matches its operations.
 
     `succeeded` has the keys of the calls that have succeeded, without those whose approval the
-    server does not keep.
+    server does not keep. `kept_names` has the calls that stay although their code has changed, or
+    "*" for all.
 
     Positions refer to the earlier log, unless they are called new.
     """
@@ -113,7 +115,9 @@ class EarlierRun:
         events: list[Event],
         succeeded: Container[str],
         repeats_caught_failures: bool = False,
+        kept_names: Container[str] = (),
     ) -> None:
+        self._kept_names = kept_names
         self.bundle = events[0].value if events else None
         self._events = events
         self._succeeded = succeeded
@@ -191,12 +195,16 @@ class EarlierRun:
             return False
         return not self._repeats_caught_failures or failure.get("status") == "STOPPED"
 
+    def _is_edited(self, old: Event, new: Event) -> bool:
+        is_kept = "*" in self._kept_names or new.name in self._kept_names
+        return new.kind == "call" and new.code != old.code and not is_kept
+
     def match(self, new: Event, new_position: int) -> Event | None:
         """Finds and consumes the same operation in the earlier log, or returns None.
 
         If the outcome is kept, `kept` in the result is the position at which it was seen. Otherwise
-        `kept` is None, and the operation runs again. An undone call also loses its key (`value`),
-        since the server would return the old outcome for it.
+        `kept` is None, and the operation runs again. An undone or edited call also loses its key
+        (`value`), since the server would return the old outcome for it.
         """
         candidates = self._candidates.get((new.lane, new.identity))
         while candidates:
@@ -204,10 +212,11 @@ class EarlierRun:
                 event = self._events[position]
                 self._unmatched_calls.pop(position, None)
                 self._entered.pop(position, None)
-                if position in self._undone or not self._is_complete(position):
-                    return event._replace(
-                        kept=None, value="" if position in self._undone else event.value
-                    )
+                is_complete = self._is_complete(position)
+                if position in self._undone or (is_complete and self._is_edited(event, new)):
+                    return event._replace(kept=None, value="")
+                if not is_complete:
+                    return event._replace(kept=None)
                 for lane, end in self._teardowns.get(position, ()):
                     self._entered.setdefault(end, (lane, new_position))
                 return event._replace(kept=self._seen.get(position, len(self._events)))

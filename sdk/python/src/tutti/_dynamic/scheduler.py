@@ -49,7 +49,6 @@ from tutti._dynamic.uuids import UuidGuard
 from tutti._files.state import FILES
 from tutti._runtime.call import CHANGES_OUTPUT, EFFECTS_OUTPUT
 from tutti._runtime.exceptions import EXCEPTION_OUTPUT
-from tutti._runtime.run_warnings import warn
 from tutti._trace.digest import text_digest
 from tutti.errors import TuttiError
 
@@ -200,6 +199,7 @@ class Scheduler:
             latest_effective_log([] if self.history.is_rewound else self._logs[:-1]),
             succeeded,
             server.repeats_caught_failures,
+            os.environ.get("TUTTI_KEPT_CALLS", "").split(","),
         )
         self._uuids = UuidGuard(histories, succeeded, bundle)
         # Whether the function has made a call that is not kept from an earlier generation.
@@ -250,12 +250,7 @@ class Scheduler:
             undoes=pass_site(site, position + 1),
         )
         if (earlier := self._earlier.match(event, position)) and earlier.kept is not None:
-            if event.code != earlier.code:
-                warn(
-                    "restart_warning",
-                    f"the code of {event.name} has changed, but the restart keeps the outcomes of its finished calls",
-                )
-            event = event._replace(value=earlier.value, kept=earlier.kept, code=earlier.code)
+            event = event._replace(value=earlier.value, kept=earlier.kept)
         else:
             self._check_restart(event, is_known=earlier is not None)
             # Under its earlier key, a call that has failed gets its checkpoint back.
@@ -288,7 +283,7 @@ class Scheduler:
         undone the kept calls.
 
         `is_known` says that the earlier generation made the same call. A rewind is possible only
-        before the first new call. After that, the user just gets a warning.
+        before the first new call. After that, the restart fails.
         """
         is_first, self._has_new_call = not self._has_new_call, True
         if is_first and not is_known:
@@ -298,11 +293,10 @@ class Scheduler:
         cleanup, start = found[0], max(found[1], self._savepoint)
         problem = f"the call of {cleanup.name} at {cleanup.location} may have undone earlier calls"
         if not is_first:
-            warn(
-                "restart_warning",
-                f"{problem}, which the restart keeps. To repeat them, restart from the beginning",
+            reject(
+                f"{problem}, which the restart has kept. Restart the run from the beginning",
+                event.location,
             )
-            return
         self._uuids.check_rewind(self.history.events, start, cleanup)
         since = "its statement" if start == found[1] else "the last savepoint"
         print(f"note: {problem}, so the restart repeats all calls since {since}", file=sys.stderr)
@@ -323,10 +317,10 @@ class Scheduler:
         if self._earlier.bundle == self._bundle and (
             expected := self._earlier.expected_call(event.lane)
         ):
-            warn(
-                "restart_warning",
-                f"{expected.location}: the restart does not make the same call of {expected.name} as the earlier run, so the "
+            print(
+                f"note: {expected.location}: the restart does not make the same call of {expected.name} as the earlier run, so the "
                 "calls from there on run again. To keep them, use tutti.now(), and read what can change in a step",
+                file=sys.stderr,
             )
 
     def _record_at_site(self, event: Event) -> Event:
