@@ -22,9 +22,11 @@ from tutti._http.settings import is_production_alias
 from tutti._project.layout import find_project
 from tutti._project.loader import split_source
 from tutti._workflow import Workflow
-from tutti.client._deployments import notify, push
+from tutti.client._deployments import notify
 from tutti.client._param_text import ParamFile, ParamLiteral, ParamText
-from tutti.client._trials import start_trial
+from tutti.client._runs import RunOperations
+from tutti.client._trials import start_trial, store_for_start
+from tutti.client._workflows import start
 from tutti.client.sync_client import Client
 from tutti.client.sync_run import Run
 from tutti.errors import StepNotFound, TuttiError
@@ -91,10 +93,14 @@ def _start(client: Client, options: Namespace) -> Run[Any]:
             options.bypass_cache,
         )
         return Run(connection, connection.run(trial))
-    versions = connection.run(push(client._api, exported, connection.settings.user, for_start=True))
-    return client.submit(
-        workflow, params, version=versions[workflow.id], bypass_cache=options.bypass_cache
+    api, settings = client._api, connection.settings
+    stored_id, version = connection.run(
+        store_for_start(api, workflow, exported, settings.user, settings.is_local)
     )
+    workflow_id, instance_id, run_id = connection.run(
+        start(api, workflow, version, params, None, None, options.bypass_cache, stored_id)
+    )
+    return Run(connection, RunOperations(api, workflow, instance_id, run_id, workflow_id))
 
 
 def main(options: Namespace) -> int:

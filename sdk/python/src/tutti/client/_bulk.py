@@ -8,13 +8,13 @@ Its request ID makes a repeated request harmless.
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Literal, Protocol
 
 from tutti._http.protocol import Api, Operation, api_path
 from tutti._workflow import Workflow
 from tutti.client import _plans
-from tutti.client._workflows import request_uuid
+from tutti.client._workflows import kept_steps, request_uuid
 from tutti.errors import WaitTimeout
 
 BulkKind = Literal["restart", "stop", "kill", "acknowledge", "pause", "resume"]
@@ -49,9 +49,11 @@ def request_body(
     targets: Iterable[BulkTarget] | None,
     conditions: Mapping[str, object] | None,
     version: int | str | None,
+    keep: Sequence[str] = (),
     request_id: str | None = None,
 ) -> dict[str, Any]:
     body = {"action": action, "version": version, "request_id": request_uuid(request_id)}
+    body |= kept_steps(keep)
     if targets is None and conditions is not None:
         return {**body, "filter": dict(conditions)}
     if targets is None or conditions is not None:

@@ -5,8 +5,9 @@ call them. With a plan or an expected version, it first checks all of them in dr
 conflict is found before anything is stored.
 
 `Client.start` also pushes, but trying out a change must not replace a production schedule. So
-`_push_for_start` stores an inactive version if activating it would change the triggers of a
-deployed workflow, or a workflow that a project has deployed to production.
+`_push_for_start` stores an inactive version of a workflow that has triggers, or that a project has
+deployed to production. On a development server, only a change of the triggers counts. A workflow
+that another user has pushed gets no version at all: see `foreign_workflow`.
 """
 
 from __future__ import annotations
@@ -34,6 +35,7 @@ Json = dict[str, Any]
 _TRIGGER_FIELDS = ("time_triggers", "signal_triggers", "start_on")
 _TRIGGER_SWITCHES = ("time_trigger_disabled", "signal_trigger_disabled")
 _PAUSED_VERSIONS_MAX = 100
+_HOW_TO_DEPLOY = "To deploy that code, call Client.push or the command push"
 _ENVIRONMENT_PREFIX = re.compile(r"^env--[^.]+--[^.]+\.")
 
 
@@ -124,10 +126,37 @@ def _deployed_version(api: Api, workflow: Json) -> Operation[Json | None]:
     return None
 
 
-def _push_for_start(api: Api, definition: Json, user: str, notices: list[str]) -> Operation[int]:
-    """If activating the definition would change the triggers of an existing workflow or a project's production, it becomes an inactive version."""
+def foreign_workflow(api: Api, exported: list[Exported], user: str) -> Operation[str]:
+    """Says whose workflow a push would change, as a clause. Empty if it changes only the caller's."""
+    authors = {}
+    for at, entry in enumerate(exported):
+        deployed = yield from _deployed_version(api, entry.compiled.definition["workflow"])
+        if deployed and "deployment" not in deployed:
+            author = deployed["metadata"].get("version_author") or user
+            authors[at] = author if isinstance(author, str) else author["name"]
+    if not authors or set(authors.values()) == {user}:
+        return ""
+    caller = (yield from api.call("GET", api_path("whoami")))["user"]
+    plans: list[PushPlan] = []
+    if set(authors.values()) != {caller}:
+        with contextlib.suppress(PermissionDenied):
+            plans = yield from plan(api, exported, user)
+    for at, author in authors.items():
+        if author != caller and not (plans and plans[at]["unchanged"]):
+            return f"{author} has pushed another version of {exported[at].compiled.workflow.id}"
+    return ""
+
+
+def _push_for_start(
+    api: Api, definition: Json, user: str, notices: list[str], is_local: bool
+) -> Operation[int]:
+    """A definition that must not be activated becomes an inactive version."""
     workflow = definition["workflow"]
     deployed = yield from _deployed_version(api, workflow)
+    has_triggers = bool(_triggers(workflow)) or "schedule" in workflow
+    if deployed is None and has_triggers and not is_local:
+        notify(f"the triggers of {workflow['id']} stay off. {_HOW_TO_DEPLOY}")
+        return (yield from _push_definition(api, definition | {"is_active": False}, user, notices))
     if deployed is None:
         return (yield from _push_definition(api, definition, user, notices))
     triggers = (
@@ -138,7 +167,7 @@ def _push_for_start(api: Api, definition: Json, user: str, notices: list[str]) -
     is_production = "deployment" in deployed and not _ENVIRONMENT_PREFIX.match(
         deployed["workflow"]["id"]
     )
-    if is_production or triggers or _triggers(workflow) or "schedule" in workflow:
+    if is_production or triggers or has_triggers:
         # Only the server's form of a definition can be compared with a stored one.
         checked = yield from api.call(
             "PUT", api_path("workflows", "actions", "validate", details=True), definition
@@ -155,7 +184,11 @@ def _push_for_start(api: Api, definition: Json, user: str, notices: list[str]) -
         if name in properties
     )
     if not is_production and _triggers(workflow) == triggers and not (triggers and is_switched):
-        return (yield from _push_definition(api, definition, user, notices))
+        if is_local or not triggers:
+            return (yield from _push_definition(api, definition, user, notices))
+        planned = yield from _post_with_owner(api, definition, user, dry_run=True)
+        if planned["unchanged"]:
+            return int(planned["workflow_version_id"])
     latest = yield from api.call("GET", api_path("workflows", workflow["id"], "versions", "latest"))
     version = version_of(latest)
     if latest["workflow"] != workflow:
@@ -163,10 +196,10 @@ def _push_for_start(api: Api, definition: Json, user: str, notices: list[str]) -
         version = yield from _push_definition(
             api, {"workflow": definition["workflow"], "is_active": False}, user, notices
         )
-    cause = "comes from its project's repository" if is_production else "has other triggers"
+    cause = "comes from its project's repository" if is_production else "has or gets triggers"
     notify(
         f"warning: the deployed workflow {workflow['id']} {cause}, so it stays as it is, and this run uses version {version}. "
-        "To deploy that code, call Client.push or the command push. To keep the two apart, give one another ID with id="
+        f"{_HOW_TO_DEPLOY}. To keep the two apart, give one another ID with id="
     )
     return version
 
@@ -261,6 +294,7 @@ def push(
     for_start: bool,
     plans: Sequence[PushPlan] | None = None,
     expected_version: int | None = None,
+    is_local: bool = False,
 ) -> Operation[dict[str, int]]:
     """Returns the version of each workflow."""
     preconditions = _preconditions(exported, plans, expected_version)
@@ -273,7 +307,7 @@ def push(
     for entry, options in zip(exported, preconditions, strict=True):
         definition = _pinned_definition(entry, versions)
         send = (
-            functools.partial(_push_for_start, api, definition, user, entry.notices)
+            functools.partial(_push_for_start, api, definition, user, entry.notices, is_local)
             if for_start
             else functools.partial(
                 _push_definition, api, definition, user, entry.notices, **options

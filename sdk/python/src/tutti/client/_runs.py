@@ -14,7 +14,7 @@ import contextlib
 import json
 import sys
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, cast
 
 from tutti._http.blobs import ServerStore
@@ -29,7 +29,7 @@ from tutti._workflow import Workflow
 from tutti.client import _plans
 from tutti.client._attempts import FAILED_STEPS, RunReader
 from tutti.client._display import warning_lines
-from tutti.client._workflows import post_with_params, request_uuid, run_params
+from tutti.client._workflows import kept_steps, post_with_params, request_uuid, run_params
 from tutti.client.responses import FailedLeaf, RunStatus, RunWarning, Summary
 from tutti.errors import (
     NotFound,
@@ -228,6 +228,7 @@ class RunOperations:
         from_beginning: bool,
         version: int | str | None,
         params: Mapping[str, Any],
+        keep: Sequence[str],
         request_id: str | None = None,
         **options: object,
     ) -> Operation[Any]:
@@ -248,21 +249,22 @@ class RunOperations:
         }
         if version is not None:
             body["version"] = version
-        return (yield from post_with_params(self.api, path, body))
+        return (yield from post_with_params(self.api, path, body | kept_steps(keep)))
 
     def restart(
         self,
         from_beginning: bool,
         version: int | str | None,
         params: Mapping[str, Any],
+        keep: Sequence[str],
         **options: object,
     ) -> Operation[RunOperations]:
         request_id = request_uuid(None)
         response = yield from self.post_restart(
-            from_beginning, version, params, request_id, **options
+            from_beginning, version, params, keep, request_id, **options
         )
-        for warning in response.get("warnings", ()):
-            print(f"tutti: warning: {warning}", file=sys.stderr)
+        for note in response.get("warnings", ()):
+            print(f"tutti: note: {note}", file=sys.stderr)
         restarted = yield from self.api.call(
             "GET", api_path("workflows", self.workflow_id, "requests", request_id)
         )
@@ -276,12 +278,13 @@ class RunOperations:
         )
 
     def act_on_step(
-        self, action: str, step_id: str, version: int | str | None = None
+        self, action: str, step_id: str, version: int | str | None = None, keep: Sequence[str] = ()
     ) -> Operation[RunOperations]:
         """`restart` or `skip`. Returns the latest run afterwards, which is a new one if the instance had finished."""
         path = self._instance_path("steps", step_id, "actions", action, any_state=True)
         if action == "restart":
             body = {"request_id": request_uuid(None), "restart_policy": "RESTART_FROM_INCOMPLETE"}
+            body |= kept_steps(keep)
             response = yield from self.api.call(
                 "POST", path, body if version is None else {**body, "version": version}
             )
@@ -289,8 +292,8 @@ class RunOperations:
             # A skip has no request ID, so its plan keeps a repeated request from being applied.
             response = yield from _plans.call(self.api, "PUT", f"{path}&dry_run=true")
             yield from self.api.call("PUT", f"{path}&blocking=false&plan_id={response['plan_id']}")
-        for warning in response.get("warnings", ()):
-            print(f"tutti: warning: {warning}", file=sys.stderr)
+        for note in response.get("warnings", ()):
+            print(f"tutti: note: {note}", file=sys.stderr)
         latest = yield from self.api.call("GET", self._instance_path("runs", "latest", "summary"))
         return RunOperations(
             self.api,

@@ -18,8 +18,10 @@ from tutti._http.protocol import Api, Operation, api_path
 from tutti._workflow import Workflow
 from tutti.client._deployments import (
     check_undecided_files,
+    foreign_workflow,
     notify,
     notify_pushed,
+    push,
     set_pointer,
     version_of,
 )
@@ -74,19 +76,9 @@ def _warn_if_not_personal(workflow: Workflow[..., Any], trial_id: str) -> None:
         )
 
 
-def start_trial(
-    api: Api,
-    workflow: Workflow[..., Any],
-    exported: list[Exported],
-    params: Mapping[str, Any],
-    only: str | None,
-    from_instance: int | str | None,
-    bypass_cache: bool = False,
-) -> Operation[RunOperations]:
-    if only is None and from_instance is not None:
-        raise ValueError(
-            "from_instance requires only; without it, all steps run and read nothing from that instance"
-        )
+def _store_trials(
+    api: Api, workflow: Workflow[..., Any], exported: list[Exported]
+) -> Operation[tuple[str, int]]:
     yield from check_undecided_files(api, exported)
     trials: dict[str, tuple[str, int]] = {}
     for entry in exported:
@@ -101,6 +93,34 @@ def start_trial(
         trials[compiled.workflow.id] = yield from _store(api, entry)
     trial_id, version = trials[workflow.id]
     _warn_if_not_personal(workflow, trial_id)
+    return trial_id, version
+
+
+def store_for_start(
+    api: Api, workflow: Workflow[..., Any], exported: list[Exported], user: str, is_local: bool
+) -> Operation[tuple[str, int]]:
+    """Returns the ID and version to start. Those are of a trial if another user has pushed the workflow."""
+    if not is_local and (cause := (yield from foreign_workflow(api, exported, user))):
+        notify(f"{workflow.id} runs as a trial, without hooks and signals, because {cause}")
+        return (yield from _store_trials(api, workflow, exported))
+    versions = yield from push(api, exported, user, for_start=True, is_local=is_local)
+    return workflow.id, versions[workflow.id]
+
+
+def start_trial(
+    api: Api,
+    workflow: Workflow[..., Any],
+    exported: list[Exported],
+    params: Mapping[str, Any],
+    only: str | None,
+    from_instance: int | str | None,
+    bypass_cache: bool = False,
+) -> Operation[RunOperations]:
+    if only is None and from_instance is not None:
+        raise ValueError(
+            "from_instance requires only; without it, all steps run and read nothing from that instance"
+        )
+    trial_id, version = yield from _store_trials(api, workflow, exported)
     body: dict[str, Any] = {
         "initiator": {"type": "manual"},
         "request_id": request_uuid(None),

@@ -17,7 +17,7 @@ import os
 import re
 import sys
 import uuid
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from tutti._compile.fingerprint import FINGERPRINT_PARAM
@@ -46,6 +46,13 @@ def request_uuid(request_id: str | None) -> str:
         return str(uuid.UUID(request_id))
     except ValueError:
         return str(uuid.uuid5(_REQUEST_NAMESPACE, request_id))
+
+
+def kept_steps(keep: Sequence[str]) -> dict[str, Any]:
+    """The field `keep` of a restart."""
+    if isinstance(keep, str):
+        raise TypeError("keep must be a list of step IDs, not a single one")
+    return {"keep": list(keep)} if keep else {}
 
 
 def bind_arguments(
@@ -185,9 +192,10 @@ def _start_request(
     request_id: str | None,
     run_time: dt.datetime | None,
     bypass_cache: bool,
+    stored_id: str,
 ) -> Operation[tuple[str, dict[str, Any]]]:
-    """Returns the workflow's ID and the body of a start."""
-    workflow_id = workflow if isinstance(workflow, str) else workflow.id
+    """Returns the workflow's ID and the body of a start. `stored_id` is that of a trial, or may be empty."""
+    workflow_id = stored_id or (workflow if isinstance(workflow, str) else workflow.id)
     encoded = yield from run_params(api, workflow, workflow_id, version, params)
     if run_time is not None:
         encoded["RUN_TS"] = {"type": "LONG", "value": round(run_time.timestamp() * 1000)}
@@ -207,9 +215,10 @@ def start(
     request_id: str | None,
     run_time: dt.datetime | None,
     bypass_cache: bool = False,
+    stored_id: str = "",
 ) -> Operation[tuple[str, int, int]]:
     workflow_id, body = yield from _start_request(
-        api, workflow, version, params, request_id, run_time, bypass_cache
+        api, workflow, version, params, request_id, run_time, bypass_cache, stored_id
     )
     path = api_path(
         "workflows",
@@ -234,9 +243,17 @@ def start_later(
     request_id: str | None,
     run_time: dt.datetime | None,
     at: dt.datetime | dt.timedelta,
+    stored_id: str = "",
 ) -> Operation[str]:
     workflow_id, body = yield from _start_request(
-        api, workflow, version, params, request_id, run_time, bypass_cache=False
+        api,
+        workflow,
+        version,
+        params,
+        request_id,
+        run_time,
+        bypass_cache=False,
+        stored_id=stored_id,
     )
     # The server adds a delay to its own clock.
     start_time = (

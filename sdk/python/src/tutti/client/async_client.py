@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from typing_extensions import Self
 
     from tutti._http.async_connection import AsyncConnection
+    from tutti._project.export import Exported
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -138,18 +139,28 @@ class AsyncRun(Generic[R]):
         from_beginning: bool = False,
         version: int | str | None = None,
         params: Mapping[str, Any] | None = None,
+        keep: Sequence[str] = (),
         plan_id: str | None = None,
         expected_run_id: int | None = None,
     ) -> AsyncRun[R]:
         operation = self._operations.restart(
-            from_beginning, version, params or {}, plan_id=plan_id, expected_run_id=expected_run_id
+            from_beginning,
+            version,
+            params or {},
+            keep,
+            plan_id=plan_id,
+            expected_run_id=expected_run_id,
         )
         return AsyncRun(self._connection, await self._connection.run(operation))
 
-    async def restart_step(self, step_id: str, *, version: int | str | None = None) -> AsyncRun[R]:
+    async def restart_step(
+        self, step_id: str, *, version: int | str | None = None, keep: Sequence[str] = ()
+    ) -> AsyncRun[R]:
         return AsyncRun(
             self._connection,
-            await self._connection.run(self._operations.act_on_step("restart", step_id, version)),
+            await self._connection.run(
+                self._operations.act_on_step("restart", step_id, version, keep)
+            ),
         )
 
     async def skip_step(self, step_id: str) -> AsyncRun[R]:
@@ -164,11 +175,14 @@ class AsyncRun(Generic[R]):
         from_beginning: bool = False,
         version: int | str | None = None,
         params: Mapping[str, Any] | None = None,
+        keep: Sequence[str] = (),
     ) -> ActionPlan:
         return cast(
             ActionPlan,
             await self._connection.run(
-                self._operations.post_restart(from_beginning, version, params or {}, dry_run=True)
+                self._operations.post_restart(
+                    from_beginning, version, params or {}, keep, dry_run=True
+                )
             ),
         )
 
@@ -228,42 +242,34 @@ class AsyncClient:
         plans: Sequence[PushPlan] | None = None,
         expected_version: int | None = None,
     ) -> int:
-        return await self._push(
-            workflow, for_start=False, plans=plans, expected_version=expected_version
+        user = self._connection.settings.user
+        operation = _deployments.push(
+            self._api, await self._export(workflow), user, False, plans, expected_version
         )
+        return (await self._connection.run(operation))[workflow.id]
 
     async def plan_push(self, workflow: Workflow[..., Any]) -> list[PushPlan]:
-        from tutti._project.export import export
-
-        exported = await asyncio.to_thread(
-            export,
-            [workflow],
-            self._connection.settings.is_local,
-            self._connection.settings.in_place,
-        )
+        exported = await self._export(workflow)
         return await self._connection.run(
             _deployments.plan(self._api, exported, self._connection.settings.user)
         )
 
-    async def _push(
-        self,
-        workflow: Workflow[..., Any],
-        for_start: bool,
-        plans: Sequence[PushPlan] | None = None,
-        expected_version: int | None = None,
-    ) -> int:
+    async def _export(self, workflow: Workflow[..., Any]) -> list[Exported]:
         from tutti._project.export import export
 
-        exported = await asyncio.to_thread(
-            export,
-            [workflow],
-            self._connection.settings.is_local,
-            self._connection.settings.in_place,
+        settings = self._connection.settings
+        return await asyncio.to_thread(export, [workflow], settings.is_local, settings.in_place)
+
+    async def _version_to_start(
+        self, workflow: Workflow[..., Any] | str, version: int | str | None
+    ) -> tuple[str, int | str]:
+        if version or isinstance(workflow, str):
+            return "", version or "active"
+        settings = self._connection.settings
+        operation = _trials.store_for_start(
+            self._api, workflow, await self._export(workflow), settings.user, settings.is_local
         )
-        operation = _deployments.push(
-            self._api, exported, self._connection.settings.user, for_start, plans, expected_version
-        )
-        return (await self._connection.run(operation))[workflow.id]
+        return await self._connection.run(operation)
 
     async def push_definition(
         self,
@@ -305,11 +311,16 @@ class AsyncClient:
         run_time: dt.datetime | None = None,
         bypass_cache: bool = False,
     ) -> AsyncRun[R]:
-        version = version or (
-            "active" if isinstance(workflow, str) else await self._push(workflow, for_start=True)
-        )
+        stored_id, version = await self._version_to_start(workflow, version)
         operation = _workflows.start(
-            self._api, workflow, version, params or {}, request_id, run_time, bypass_cache
+            self._api,
+            workflow,
+            version,
+            params or {},
+            request_id,
+            run_time,
+            bypass_cache,
+            stored_id,
         )
         workflow_id, instance_id, run_id = await self._connection.run(operation)
         return AsyncRun(
@@ -326,11 +337,9 @@ class AsyncClient:
         version: int | str | None = None,
         run_time: dt.datetime | None = None,
     ) -> str:
-        version = version or (
-            "active" if isinstance(workflow, str) else await self._push(workflow, for_start=True)
-        )
+        stored_id, version = await self._version_to_start(workflow, version)
         operation = _workflows.start_later(
-            self._api, workflow, version, params or {}, request_id, run_time, at
+            self._api, workflow, version, params or {}, request_id, run_time, at, stored_id
         )
         return await self._connection.run(operation)
 
@@ -347,14 +356,7 @@ class AsyncClient:
         only: str | None = None,
         from_instance: int | str | None = None,
     ) -> AsyncRun[R]:
-        from tutti._project.export import export
-
-        exported = await asyncio.to_thread(
-            export,
-            [workflow],
-            self._connection.settings.is_local,
-            self._connection.settings.in_place,
-        )
+        exported = await self._export(workflow)
         operation = _trials.start_trial(
             self._api, workflow, exported, params or {}, only, from_instance
         )
@@ -451,10 +453,11 @@ class AsyncClient:
         *,
         filter: Mapping[str, object] | None = None,
         version: int | str | None = None,
+        keep: Sequence[str] = (),
     ) -> dict[str, Any]:
         return await self._connection.run(
             _bulk.post(
-                self._api, _bulk.request_body(action, targets, filter, version), dry_run=True
+                self._api, _bulk.request_body(action, targets, filter, version, keep), dry_run=True
             )
         )
 
@@ -465,12 +468,15 @@ class AsyncClient:
         *,
         filter: Mapping[str, object] | None = None,
         version: int | str | None = None,
+        keep: Sequence[str] = (),
         plan_id: str | None = None,
         request_id: str | None = None,
     ) -> dict[str, Any]:
         return await self._connection.run(
             _bulk.create(
-                self._api, _bulk.request_body(action, targets, filter, version, request_id), plan_id
+                self._api,
+                _bulk.request_body(action, targets, filter, version, keep, request_id),
+                plan_id,
             )
         )
 

@@ -93,7 +93,11 @@ class Client:
             StateChanged: A plan is outdated, or another version is the latest.
             TuttiError: The project is too large, or its lock cannot be exported.
         """
-        return self._push(workflow, for_start=False, plans=plans, expected_version=expected_version)
+        user = self._connection.settings.user
+        operation = _deployments.push(
+            self._api, self._export(workflow), user, False, plans, expected_version
+        )
+        return self._connection.run(operation)[workflow.id]
 
     def plan_push(self, workflow: Workflow[..., Any]) -> list[PushPlan]:
         """Returns what `push` would do, or raises its errors: a plan for each subworkflow, and last that of the workflow. It changes nothing.
@@ -112,19 +116,16 @@ class Client:
             [workflow], self._connection.settings.is_local, self._connection.settings.in_place
         )
 
-    def _push(
-        self,
-        workflow: Workflow[..., Any],
-        for_start: bool,
-        plans: Sequence[PushPlan] | None = None,
-        expected_version: int | None = None,
-    ) -> int:
-        user = self._connection.settings.user
-        return self._connection.run(
-            _deployments.push(
-                self._api, self._export(workflow), user, for_start, plans, expected_version
-            )
-        )[workflow.id]
+    def _version_to_start(
+        self, workflow: Workflow[..., Any] | str, version: int | str | None
+    ) -> tuple[str, int | str]:
+        if version or isinstance(workflow, str):
+            return "", version or "active"
+        settings = self._connection.settings
+        operation = _trials.store_for_start(
+            self._api, workflow, self._export(workflow), settings.user, settings.is_local
+        )
+        return self._connection.run(operation)
 
     def push_definition(
         self,
@@ -175,8 +176,9 @@ class Client:
     def start(self, workflow: Workflow[..., Any] | str, /, *args: Any, **kwargs: Any) -> Run[Any]:
         """Starts a run, and returns it without waiting.
 
-        A workflow function is pushed first, as by `push`. If that would change the triggers of a workflow that exists already, the run uses
-        an inactive version instead, and a warning says so. The same applies to a workflow that a project has deployed to production.
+        A workflow function is pushed first, as by `push`. If the workflow has triggers, or a project has deployed it to production, changed
+        code runs as an inactive version. If another user has pushed the workflow, it runs as a `trial`. Standard error says so. On the server of
+        `tutti dev`, only a change of the triggers needs a `push`.
 
         Args:
             workflow: A function with `@tutti.workflow`, or the ID of a workflow, whose active version is started.
@@ -217,11 +219,16 @@ class Client:
             InvalidParameter: An argument is missing, or does not match its annotation.
             WorkflowNotFound: No workflow has this ID, or it has no such version.
         """
-        version = version or (
-            "active" if isinstance(workflow, str) else self._push(workflow, for_start=True)
-        )
+        stored_id, version = self._version_to_start(workflow, version)
         operation = _workflows.start(
-            self._api, workflow, version, params or {}, request_id, run_time, bypass_cache
+            self._api,
+            workflow,
+            version,
+            params or {},
+            request_id,
+            run_time,
+            bypass_cache,
+            stored_id,
         )
         workflow_id, instance_id, run_id = self._connection.run(operation)
         return Run(
@@ -253,11 +260,9 @@ class Client:
             WorkflowNotFound: No workflow has this ID, or it has no such version.
             ApiError: The time is too far ahead, or too many starts are waiting.
         """
-        version = version or (
-            "active" if isinstance(workflow, str) else self._push(workflow, for_start=True)
-        )
+        stored_id, version = self._version_to_start(workflow, version)
         operation = _workflows.start_later(
-            self._api, workflow, version, params or {}, request_id, run_time, at
+            self._api, workflow, version, params or {}, request_id, run_time, at, stored_id
         )
         return self._connection.run(operation)
 
@@ -491,6 +496,7 @@ class Client:
         *,
         filter: Mapping[str, object] | None = None,
         version: int | str | None = None,
+        keep: Sequence[str] = (),
     ) -> dict[str, Any]:
         """Returns what `start_bulk_action` would do, and changes nothing: a `summary`, the `items` and a `plan_id`.
 
@@ -499,13 +505,14 @@ class Client:
             targets: The runs or workflows. A run is a `Run`, or an element of a list such as `get("/runs")`.
             filter: In place of `targets`: the filters of `GET /runs` or `GET /workflows`, such as `{"tag": "sales", "since": "6h"}`.
             version: For "restart": a number, "active" or "latest". Default: each run keeps its version.
+            keep: For "restart": as for `Run.restart`. Default: none.
 
         Raises:
             PermissionDenied: You have the role `run` on none of the workflows.
         """
         return self._connection.run(
             _bulk.post(
-                self._api, _bulk.request_body(action, targets, filter, version), dry_run=True
+                self._api, _bulk.request_body(action, targets, filter, version, keep), dry_run=True
             )
         )
 
@@ -516,6 +523,7 @@ class Client:
         *,
         filter: Mapping[str, object] | None = None,
         version: int | str | None = None,
+        keep: Sequence[str] = (),
         plan_id: str | None = None,
         request_id: str | None = None,
     ) -> dict[str, Any]:
@@ -524,7 +532,7 @@ class Client:
         The result has up to 1,000 items; `get_bulk_action` has all. If the filter matches nothing, nothing is stored and the ID is `None`.
 
         Args:
-            action, targets, filter, version: As for `plan_bulk_action`.
+            action, targets, filter, version, keep: As for `plan_bulk_action`.
             plan_id: From `plan_bulk_action`. Default: the action is not compared with a plan.
             request_id: Any string. Calls with the same one return the same action. Default: each call creates an action.
 
@@ -534,7 +542,9 @@ class Client:
         """
         return self._connection.run(
             _bulk.create(
-                self._api, _bulk.request_body(action, targets, filter, version, request_id), plan_id
+                self._api,
+                _bulk.request_body(action, targets, filter, version, keep, request_id),
+                plan_id,
             )
         )
 

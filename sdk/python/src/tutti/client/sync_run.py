@@ -8,7 +8,7 @@ run, and a restart returns a new handle.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, Generic, Literal, TypeVar, cast
 
 from tutti._http.connection import Connection
@@ -178,15 +178,17 @@ class Run(Generic[R]):
         from_beginning: bool = False,
         version: int | str | None = None,
         params: Mapping[str, Any] | None = None,
+        keep: Sequence[str] = (),
         plan_id: str | None = None,
         expected_run_id: int | None = None,
     ) -> Run[R]:
-        """Starts the next attempt of the run, and returns it. Standard error shows warnings about kept results that may be out of date.
+        """Starts the next attempt of the run, and returns it. A finished step runs again if its arguments, code or files have changed.
 
         Args:
-            from_beginning: Repeat all steps. Default: only those that did not succeed.
+            from_beginning: Repeat all steps. Default: those that did not succeed or have changed.
             version: A version of the workflow, such as the result of `Client.push`, or "latest". Default: the version of this run.
             params: New values for arguments of the workflow. Default: all keep their values.
+            keep: The IDs of finished steps that must not run again, although they have changed. Default: none.
             plan_id: From `plan_restart` with the same arguments. Default: the restart is not compared with a plan.
             expected_run_id: The attempt that must still be the latest, such as `run_id`. Default: the latest attempt is restarted.
 
@@ -196,23 +198,30 @@ class Run(Generic[R]):
             StateChanged: The plan is outdated, or the run has a later attempt.
         """
         operation = self._operations.restart(
-            from_beginning, version, params or {}, plan_id=plan_id, expected_run_id=expected_run_id
+            from_beginning,
+            version,
+            params or {},
+            keep,
+            plan_id=plan_id,
+            expected_run_id=expected_run_id,
         )
         return Run(self._connection, self._connection.run(operation))
 
-    def restart_step(self, step_id: str, *, version: int | str | None = None) -> Run[R]:
+    def restart_step(
+        self, step_id: str, *, version: int | str | None = None, keep: Sequence[str] = ()
+    ) -> Run[R]:
         """Repeats a step and its downstream steps. Returns this attempt if it is in progress, or else the next one.
 
         Args:
             step_id: A top-level step.
-            version: As for `restart`. Default: the version of this run.
+            version, keep: As for `restart`.
 
         Raises:
             ApiError: The run has no such step, or the restart would bypass an approval.
         """
         return Run(
             self._connection,
-            self._connection.run(self._operations.act_on_step("restart", step_id, version)),
+            self._connection.run(self._operations.act_on_step("restart", step_id, version, keep)),
         )
 
     def skip_step(self, step_id: str) -> Run[R]:
@@ -234,16 +243,19 @@ class Run(Generic[R]):
         from_beginning: bool = False,
         version: int | str | None = None,
         params: Mapping[str, Any] | None = None,
+        keep: Sequence[str] = (),
     ) -> ActionPlan:
         """Returns what `restart` would do, or raises its errors. It changes nothing.
 
         Args:
-            from_beginning, version, params: As for `restart`.
+            from_beginning, version, params, keep: As for `restart`.
         """
         return cast(
             ActionPlan,
             self._connection.run(
-                self._operations.post_restart(from_beginning, version, params or {}, dry_run=True)
+                self._operations.post_restart(
+                    from_beginning, version, params or {}, keep, dry_run=True
+                )
             ),
         )
 
