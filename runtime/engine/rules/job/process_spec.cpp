@@ -1,6 +1,7 @@
 #include "runtime/engine/rules/job/process_spec.hpp"
 
 #include "runtime/engine/rules/graph/restart_path.hpp"
+#include "runtime/engine/rules/graph/run_difference.hpp"
 #include "runtime/engine/rules/job/cache_key.hpp"
 #include "runtime/engine/rules/job/file_params.hpp"
 #include "runtime/engine/rules/job/mail.hpp"
@@ -273,9 +274,11 @@ struct builder {
         names.emplace_back(own.first);
     // What a step has finished in the run before is still valid unless upstream steps ran again.
     const auto* restarted = restarted_step(mem.run->spec);
-    const auto continues = (mem.run->policy() == model::run_policy::restart_from_incomplete
-                            && repeated_steps(mem.run->spec).empty())
-                           || (restarted != nullptr && *restarted == mem.id.step_id);
+    const auto is_retried = (mem.run->policy() == model::run_policy::restart_from_incomplete
+                             && repeated_steps(mem.run->spec).empty())
+                            || (restarted != nullptr && *restarted == mem.id.step_id);
+    const auto continues
+      = is_retried && !repeated_upstream_step(*mem.run, mem.position(), mem.id.run_id - 1);
     all["tutti_restart"] = boost::json::object{{"run_id", mem.id.run_id}, {"continues", continues}};
   }
 
