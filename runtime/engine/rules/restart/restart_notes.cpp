@@ -30,11 +30,16 @@ std::vector<std::string> restart_notes(const restart_difference& difference,
       if (!decision.spec.partial)
         answered.add(gate.at);
     add(answered, "The approval steps", "ask again, because all steps run again.");
-    for (const auto at : decision.with_results& decision.in_dag)
-      if (const auto& change = difference.steps[at].change;
-          change && change.reason != plan_reason::definition_changed
-          && model::step_types::python::is_driver(steps[at]))
+    const auto continued = (decision.with_results & decision.in_dag) - decision.changed;
+    for (const auto at : continued) {
+      const auto& change = difference.steps[at].change;
+      if (change && steps[at].steps)
+        out.push_back(fmt::format("Finished work in [{}] may run again, because {}.",
+                                  std::string_view{steps[at].id}, change.cause));
+      else if (change && change.reason != plan_reason::definition_changed
+               && model::step_types::python::is_driver(steps[at]))
         out.push_back(fmt::format("All calls run again, because {}.", change.cause));
+    }
   }
   for (const auto& note : decision.approval_notes)
     out.push_back(note.second);
