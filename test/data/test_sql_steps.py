@@ -86,7 +86,7 @@ def test_a_query_binds_the_dates_that_a_reference_gets(node):
     ]
     bound = " || ".join(f":{name}" for name in names)
     references = "".join(f"${{{name}}}" for name in names)
-    node.run(f"""tutti: 2
+    node.deploy_and_run(f"""tutti: 2
 workflow:
   id: sql-dates
   schedule: "0 6 1 1 *"
@@ -103,7 +103,7 @@ def test_a_query_has_the_local_day_that_its_write_announces(node, tmp_path):
     statements = (
         "create table days as select 1 as n, :TARGET_RUN_DATE_ISO as day; select day from days"
     )
-    node.run(
+    node.deploy_and_run(
         workflow(
             "sql-tokyo",
             f'sql: {{connection: sql-tokyo, query: "{statements}"}}',

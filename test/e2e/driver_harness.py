@@ -47,13 +47,13 @@ class Driver:
         } | settings
         self.step = call_of("main", "Python", {"python": python})["definition"]
 
-    def start(self, name, **properties):
+    def start(self, name, params=None, **properties):
         self.node.ok(
             "POST",
             "/workflows",
             {
                 "properties": {"owner": "ana"} | properties,
-                "workflow": {"id": name, "steps": [self.step]},
+                "workflow": {"id": name, "params": params or {}, "steps": [self.step]},
             },
         )
         return self.start_pushed(name)

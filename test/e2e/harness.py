@@ -198,6 +198,11 @@ class Node:
         """Pushes, starts, and waits for the end."""
         return self.tutti("run", self.file(yaml), *words, code=code)
 
+    def deploy_and_run(self, yaml, *words, code=0):
+        """For a workflow with a trigger, which `run` alone would start as a trial."""
+        self.push(yaml)
+        return self.run(yaml, *words, code=code)
+
 
 def free_address(host="127.0.0.1"):
     """The port stays bound, so the kernel gives it to nobody else. A node can listen there; until then it refuses."""

@@ -24,9 +24,11 @@ def test_an_example_prints_the_same_after_a_conversion(node, name):
     path = node.file(
         (Path(__file__).parents[1] / "fixtures" / "maestro_format" / f"{name}.yaml").read_text()
     )
-    node.tutti("run", path, "-p", "RUN_TS=1767268800000")
+    node.tutti("push", path)
+    node.tutti("run", name, "-p", "RUN_TS=1767268800000")
     node.tutti("workflow", "convert", "--to", "strict", "--write", path)
-    node.tutti("run", path, "-p", "RUN_TS=1767268800000")
+    node.tutti("push", path)
+    node.tutti("run", name, "-p", "RUN_TS=1767268800000")
     before, after = (
         sorted(node.tutti("logs", name, instance, "-o", "text").stdout.splitlines())
         for instance in (1, 2)

@@ -47,7 +47,7 @@ def test_a_member_with_a_wrong_clock_leads_fires_and_deletes_nothing(
     cluster = start_cluster(make_node=make_node)
     names = [f"yearly{number}" for number in range(8)]
     for name in names:
-        cluster[0].run(YEARLY.replace("NAME", name))
+        cluster[0].deploy_and_run(YEARLY.replace("NAME", name))
     assert third_member()["leads"] > 0
     clock.skip(20 * YEAR)  # Beyond the end of all certificates.
     eventually(has_handed_over)

@@ -164,8 +164,8 @@ def test_a_running_member_enforces_a_limit_that_another_has_set(start_cluster):
     def loop(name, body):
         return {"foreach": {"id": name, "loop_params": {name: [1, 2]}, "jobs": [body]}}
 
-    def run(job):
-        text = json.dumps({"workflow": {"id": "limits", "owner": "ana", "jobs": [job]}})
+    def run(name, job):
+        text = json.dumps({"workflow": {"id": name, "owner": "ana", "jobs": [job]}})
         return cluster[0].run(text, "-p", "extra=1", code=None)
 
     long = {"job": noop["job"] | {"params": {"text": "x" * 2000}}}
@@ -180,10 +180,10 @@ def test_a_running_member_enforces_a_limit_that_another_has_set(start_cluster):
         cluster[0].tutti(
             "cluster", "unset", *(one for one in SETTINGS if OPTIONS[one][2] == "cluster")
         )
-        assert (done := run(job)).returncode == 0, done
+        assert (done := run(f"{name}-before", job)).returncode == 0, done
         assert change(cluster[1], {name: value}).status == 200
         eventually(lambda name=name, value=value: in_effect(cluster[0])[name] == str(value))
-        assert run(job).returncode in (1, 4), name
+        assert run(f"{name}-after", job).returncode in (1, 4), name
 
 
 def test_a_change_is_validated_confirmed_and_audited(start_node):

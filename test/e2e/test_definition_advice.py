@@ -66,14 +66,31 @@ def test_a_script_without_set_e_is_accepted_with_a_hint(node):
     assert 'if "cp" fails' in node.run(text).stderr
 
 
-def test_running_a_file_says_what_it_activates(node):
-    text = document("daily", "schedule: {every: 1d}, " + NOOP)
+def test_running_a_file_replaces_no_schedule_and_no_workflow_of_another_user(node):
+    def started(name, keys):
+        return json.loads(node.run(document(name, keys)).stdout)["workflow_id"]
+
+    daily, edited = "schedule: 0 6 1 1 *, " + NOOP, NOOP.replace("id: a", "id: b")
+    assert started("daily", daily) == "daily.trial-ana"
+    assert node.call("GET", "/workflows/daily/versions/latest").status == 404
+    node.push(document("daily", daily))
+    assert started("daily", daily) == "daily"
+    assert started("daily", edited) == "daily.trial-ana"
+    node.call("POST", "/workflows/yaml", document("theirs"), {"user": "bob"}).require_success()
+    assert started("theirs", edited) == "theirs.trial-ana"
+    for name in ("daily", "theirs"):
+        assert (
+            node.get(f"/workflows/{name}/versions/latest")["metadata"]["workflow_version_id"] == 1
+        )
+    node.run(document("mine"))
+    assert "is now the active version 2 of mine" in node.run(document("mine", edited)).stderr
+
+
+def test_a_push_says_which_triggers_it_turns_on(node):
+    text = document("resumed", "schedule: {every: 1d}, " + NOOP)
     node.push(text)
-    node.ok("PUT", "/workflows/daily/actions/deactivate")
-    said = node.run(text).stderr
-    assert "turns on the time trigger [every 1d]" in said
-    assert "is now the active version 2 of daily" in said
-    assert "active" not in node.run(text).stderr
+    node.ok("PUT", "/workflows/resumed/actions/deactivate")
+    assert "turns on the time trigger [every 1d]" in node.push(text).stderr
 
 
 def test_validate_names_two_files_with_one_id(node):

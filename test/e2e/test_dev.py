@@ -381,7 +381,7 @@ def test_a_file_of_a_project_has_its_env_file_in_every_directory(code, tmp_path)
     assert "[a] red" in run_on_terminal(words, below, variables)
 
 
-def test_a_restart_in_place_warns_about_a_corrected_input_file(code, start_dev):
+def test_a_restart_in_place_repeats_the_steps_after_a_corrected_input_file(code, start_dev):
     def save_workflow(last_script: str) -> None:
         (code / "a.yaml").write_text(
             f"""{{tutti: 2, workflow: {{id: a, dag: sequential, jobs: [
@@ -399,13 +399,13 @@ def test_a_restart_in_place_warns_about_a_corrected_input_file(code, start_dev):
     dev = start_dev("--port", "0")
     dev.tutti("run", "a", code=1)
     save_workflow("exit 2")
-    (code / "helpers.py").write_text("x = 1")
-    assert "changed since the run" not in restart()
+    assert "outdated" not in restart()
     (code / "input.txt").write_text("new")
-    assert "Warning: input.txt has changed since the run" in restart()
+    assert "the file [input.txt] has changed" in restart()
+    assert (code / "copy.txt").read_text() == "new"
     (code / "input.txt").write_text("newer")
-    assert "changed since the run" not in restart("read")
-    assert (code / "copy.txt").read_text() == "newer"
+    restart("--keep", "read")
+    assert (code / "copy.txt").read_text() == "new"
 
 
 def test_a_run_in_place_lists_the_files_that_have_changed(code, tmp_path):

@@ -163,7 +163,7 @@ def test_a_call_that_a_restart_repeats_gets_its_checkpoint(node):
 
 
 def test_the_plan_of_a_restart_lists_the_calls(node):
-    driver = Driver(node).start("listed")
+    driver = Driver(node).start("listed", {"day": {"type": "LONG", "value": 1}})
     driver.run(
         call_of("extract"),
         call_of("stage"),
@@ -193,7 +193,7 @@ def test_the_plan_of_a_restart_lists_the_calls(node):
 
     assert effects() == {"extract#1": "KEEP", "stage#2": "RUN", "probe#3": "KEEP", "load#4": "RUN"}
     assert set(effects("-p", "day=2").values()) == {"RUN"}
-    assert "repeat all their calls" in node.tutti("restart", "listed", 1, "-p", "day=2").stderr
+    assert "All calls run again" in node.tutti("restart", "listed", 1, "-p", "day=2").stderr
     driver.attach().finish()
 
 

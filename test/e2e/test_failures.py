@@ -97,7 +97,7 @@ def test_a_restart_names_the_newer_version_and_takes_it_when_asked(node):
         "version_not_found"
         in node.tutti("restart", "typo", 1, "--version", 9, "-o", "json", code=None).stderr
     )
-    node.tutti("restart", "typo", 1, "--version", "latest", "-p", "python=3.10")
+    node.tutti("restart", "typo", 1, "--version", "latest", "-p", "python=3.10", "--keep", "train")
     assert ended(node, "typo", 3)["status"] == "SUCCEEDED"
     assert printed(node, "typo", "report") == "3.10"
     assert printed(node, "typo", "train") == trained
@@ -249,6 +249,6 @@ def test_a_step_that_a_version_adds_is_a_gap_in_kept_iterations(node):
     )
     node.run(text, code=1)
     node.push(text.replace("old", "added").replace("d - 3", "d"))
-    node.tutti("restart", "grown", 1, "--version", "latest")
+    node.tutti("restart", "grown", 1, "--version", "latest", "--keep", "f")
     ended(node, "grown", 2)
     assert printed(node, "grown", "z") == "[2]"

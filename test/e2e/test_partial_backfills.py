@@ -65,6 +65,17 @@ def test_a_failure_of_the_step_fails_the_command_until_a_fix_is_pushed(node):
     assert latest_total(node, "fragile_step", 2) == (3, 21)
 
 
+def test_dates_without_a_run_fail_the_command_unless_the_user_leaves_them_out(node):
+    schedule = "schedule: {cron: 0 0 * * *, end: 2026-01-09}"
+    node.push(pipeline("sparse_step", 10, schedule))
+    node.tutti("backfill", "sparse_step", *TWO_DAYS, "--wait")
+    node.push(pipeline("sparse_step", 20, schedule))
+    command = ("backfill", "sparse_step", *TWO_DAYS[:3], "2026-01-04", "--step", "enrich", "--wait")
+    assert "leaves out 2 dates" in node.tutti(*command, code=1).stderr
+    assert latest_total(node, "sparse_step", 2) == (2, 21)
+    node.tutti(*command, "--only", "succeeded")
+
+
 def test_the_range_of_an_hourly_workflow_has_hours(node):
     node.push(pipeline("hourly_step", 10, "schedule: {cron: 0 * * * *, end: 2026-01-02}"))
     hours = ("--from", "2026-01-01T05:00", "--to", "2026-01-01T08:00")

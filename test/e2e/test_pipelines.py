@@ -65,9 +65,14 @@ def test_the_examples_validate_without_warnings(node):
     assert len(json.loads(node.tutti("validate", "--strict", EXAMPLES).stdout)) == 7
 
 
+def run_example(node, name, *words):
+    node.tutti("push", EXAMPLES / f"{name}.yaml")
+    return node.tutti("run", name, *words)
+
+
 def test_example_sessions(node):
     node.tutti("signal", "send", "web/clicks", "-p", "day=2026-03-01")
-    node.tutti("run", EXAMPLES / "sessions.yaml", "-p", run_ts("2026-03-02T01:00"))
+    run_example(node, "sessions", "-p", run_ts("2026-03-02T01:00"))
     assert (
         log(node, "sessions", 1, "build")
         == "sessions from 2026-03-01T01:00:00+00:00 to 2026-03-02T01:00:00+00:00"
@@ -76,12 +81,7 @@ def test_example_sessions(node):
 
 
 def test_example_meter_readings(node):
-    node.tutti(
-        "run",
-        EXAMPLES / "meter-readings.yaml",
-        "-p",
-        run_ts("2026-03-02T00:30", "Australia/Sydney"),
-    )
+    run_example(node, "meter-readings", "-p", run_ts("2026-03-02T00:30", "Australia/Sydney"))
     await_step(node, "meter-readings", 1, "new_year", "SKIPPED")
     assert log(node, "meter-readings", 1, "new_month") == "monthly partition for 2026-03-01"
     assert log(node, "meter-readings", 1, "load") == "readings of 2026-03-01"
@@ -99,7 +99,7 @@ def test_example_store_sales_backfills_each_trigger_with_its_params(node):
 
 
 def test_example_warehouse_load(node):
-    node.tutti("run", EXAMPLES / "warehouse-load.yaml", "-p", run_ts("2026-03-02T04:00"))
+    run_example(node, "warehouse-load", "-p", run_ts("2026-03-02T04:00"))
     await_step(node, "warehouse-load", 1, "convert", "SKIPPED")
     assert log(node, "warehouse-load", 1, "load") == "info: loading /srv/staging/2026-03-02"
     assert log(node, "warehouse-load", 1, "on_exit") == "releasing /srv/staging"
@@ -114,9 +114,7 @@ def test_example_warehouse_load(node):
     ],
 )
 def test_example_without_inputs(node, name, step_id, line):
-    instance = json.loads(node.tutti("run", EXAMPLES / f"{name}.yaml").stdout)[
-        "workflow_instance_id"
-    ]
+    instance = json.loads(run_example(node, name).stdout)["workflow_instance_id"]
     assert log(node, name, instance, step_id) == line
 
 
@@ -410,7 +408,7 @@ def test_cron_forms(node, written, trigger):
     ],
 )
 def test_the_data_interval_lies_between_two_scheduled_times(node, schedule, time, start, end):
-    done = node.run(
+    done = node.deploy_and_run(
         workflow(
             "interval",
             f"""
@@ -557,21 +555,6 @@ def test_a_previous_run_that_succeeds_by_its_leaves_does_not_complete_a_step(
     for instance in (1, 2):
         await_step(node, name, instance, "totals", "SUCCEEDED")
         await_run(node, name, instance, "SUCCEEDED")
-
-
-def test_a_restart_with_rules_does_not_warn_that_a_loop_keeps_its_results(node):
-    node.run(
-        workflow(
-            "rules-rerun-loop",
-            """
-jobs:
-  - job: {id: list, type: noop, transition: [each]}
-  - foreach: {id: each, trigger_rule: all_success, ranges: {i: {to: 1}}, jobs: [job: {id: a, type: noop}]}
-""",
-        )
-    )
-    done = node.tutti("restart", "rules-rerun-loop", 1, "list")
-    assert "keep their results" not in done.stdout + done.stderr
 
 
 QUEUED_PAST = """

@@ -352,7 +352,9 @@ def test_a_job_knows_the_date_of_a_manual_run_in_the_zone_of_its_schedule(node, 
         }
     }
     before = time.time()
-    node.run(definition(name, [loop], schedule=[{"cron": "0 0 29 2 *", "timezone": zone}]))
+    node.deploy_and_run(
+        definition(name, [loop], schedule=[{"cron": "0 0 29 2 *", "timezone": zone}])
+    )
     shown = json.loads(node.tutti("logs", f"{name}/1/each[1]/a", "-o", "text").stdout)
     assert before - 1 <= shown["time"] <= time.time()
     assert (shown["attempt"], shown["day"]) == (

@@ -72,7 +72,7 @@ def test_a_restart_that_the_run_strategy_stops_says_why(node: Node) -> None:
     node.ok(
         "POST", "/workflows/single/versions/active/actions/start", {"initiator": {"type": "MANUAL"}}
     )
-    assert "run strategy has stopped this restart" in node.tutti("restart", "single", 1).stderr
+    assert "run strategy has stopped this run" in node.tutti("restart", "single", 1, code=1).stderr
     finished_run(node, "single", 2)
     assert "run strategy FIRST_ONLY" in node.tutti("why", "single", 1, "-o", "text").stdout
 

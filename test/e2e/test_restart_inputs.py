@@ -26,23 +26,33 @@ def status_at_end(node, name, run):
     return eventually(probe)
 
 
-def test_a_restart_prints_which_steps_keep_results_of_old_params(node):
-    node.run(
-        workflow(
-            "stale",
-            """
-        job: {id: prepare, type: shell, script: echo $path},
-        job: {id: load, type: shell, script: echo $path; test $table = orders, retry: {errors: 0}}""",
-            "dag: sequential, params: {table: ordrs, path: /data/$table},",
-        ),
-        code=1,
-    )
-    assert (
-        "completed work of the steps [prepare]"
-        in restart(node, "stale", "-p", "table=orders").stderr
-    )
-    assert status_at_end(node, "stale", 2) == "SUCCEEDED"
-    assert node.tutti("logs", "stale", 1, "load").stdout.strip() == "/data/orders"
+def test_a_restart_repeats_the_steps_that_a_change_can_affect(node):
+    code, log = node.folder / "code", node.folder / "ran"
+    code.mkdir()
+
+    def push(script):
+        jobs = f"""
+        job: {{id: prepare, type: shell, script: echo $path $(cat rows.txt) >> {log}}},
+        job: {{id: load, type: shell, script: {script}, retry: {{errors: 0}}}}"""
+        keys = "dag: sequential, bundle: ., params: {table: a, path: /data/$table},"
+        node.tutti("push", node.file(workflow("stale", jobs, keys), "code/stale.yaml"))
+
+    def notes(run, *options):
+        said = restart(node, "stale", "--version", "latest", *options).stderr
+        assert status_at_end(node, "stale", run) == "FAILED"
+        return said
+
+    (code / "rows.txt").write_text("old")
+    push("exit 1")
+    node.tutti("run", "stale", code=1)
+    push("exit 2")
+    assert "runs again" not in notes(2)
+    assert "Step [prepare] runs again, because the params [" in notes(3, "-p", "table=b")
+    (code / "rows.txt").write_text("new")
+    push("exit 2")
+    assert "the file [rows.txt] has changed" in notes(4)
+    notes(5, "-p", "table=c", "--keep", "prepare")
+    assert log.read_text().splitlines() == ["/data/a old", "/data/b old", "/data/b new"]
 
 
 def test_an_iteration_with_a_new_value_shows_no_step_of_the_old_one(node):
@@ -94,12 +104,12 @@ def test_params_that_no_step_would_get_are_rejected(node):
     )
 
 
-def test_a_restart_of_iterations_prints_its_warnings(node):
+def test_a_restart_of_iterations_says_that_others_are_outdated(node):
     loop = "foreach: {id: l, loop_params: {i: [0, 1]}, jobs: [job: {id: a, type: shell, script: test $i -lt LIMIT, retry: {errors: 0}}]}"
     node.run(workflow("edited", loop.replace("LIMIT", "1")), code=1)
     node.push(workflow("edited", loop.replace("LIMIT", "2")))
     assert (
-        "results of the old steps"
+        "its step [a] has changed"
         in restart(node, "edited", "l", "--failed", "--version", "latest").stderr
     )
 

@@ -69,7 +69,8 @@ def test_the_daily_etl_waits_loads_announces_and_tells_a_failure(start_node, lis
     node = start_node("--http-step-hosts", "127.0.0.1,chat.example.com")
     address, got = listen(Webhook)
     params = ["-p", "day=20260105", "-p", f"chat_url=http://{address}/"]
-    assert node.tutti("run", EXAMPLES / "daily-etl.yaml", "-d", *params).stderr == ""
+    node.tutti("push", EXAMPLES / "daily-etl.yaml")
+    assert node.tutti("run", "daily-etl", "-d", *params).stderr == ""
     eventually(lambda: "db/orders" in node.tutti("why", "daily-etl", 1).stdout)
     node.tutti("signal", "send", "db/orders", "-p", "day=20260105")
     node.tutti("run", "watch", "daily-etl", 1)
@@ -157,7 +158,7 @@ def test_mistakes_beside_script_files_have_their_lines(node, keys, name, told):
 def test_a_push_that_drops_a_trigger_says_so(node):
     timed = workflow("timed", "schedule: 30 6 1 1 *\nsignal_triggers: [{definitions: {db/x: {}}}]")
     assert "warning" not in node.push(timed).stderr + node.push(timed).stderr
-    said = node.run(workflow("timed")).stderr
+    said = node.push(workflow("timed")).stderr
     assert "drops the time trigger [30 6 1 1 *] of version 2" in said
     assert "drops the signal trigger [db/x]" in said
 

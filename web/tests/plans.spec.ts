@@ -14,7 +14,7 @@ import {
 const shell = (id: string, script: string, keys = '') =>
   `job: {id: ${id}, type: shell, retry: {errors: 0}, ${keys} script: '${script}'}`;
 
-test('a restart runs with the values that its form shows, and keeps its warnings', async ({
+test('a restart runs with the values that its form shows, and keeps the chosen steps', async ({
   page,
   node,
 }) => {
@@ -41,11 +41,13 @@ test('a restart runs with the values that its form shows, and keeps its warnings
   await page.goto('/w/shown/1');
   await button(page, 'Restart with params…').click();
   await field('table').fill('b');
-  await expect(plan).toContainText(/old values.*tableb changed.*was a.*load.*are kept 1prep/);
+  await expect(plan).toContainText('Step [prep] runs again, because the params [table]');
+  await page.getByLabel('Keep the finished work of prep').check();
+  await expect(plan).toContainText(/tableb changed.*was a.*load.*are kept 1prep/);
   await expectAccessible(page);
   await expectFitsPhone(page);
   expect(await restart(2)).toBe('b prod 100');
-  await expect(page.locator('#content')).toContainText('old values');
+  await expect(page.locator('.node[title=prep]')).toContainText('Kept by the restart');
 
   await field('target').fill('staging');
   expect(await restart(3)).toBe('b staging 100');

@@ -40,7 +40,7 @@ def run_version_fixture(node, tmp_path, monkeypatch):
     monkeypatch.setattr(sys, "dont_write_bytecode", True)
     runs = []
 
-    def run_version(body, options=""):
+    def run_version(body, options="", keep=()):
         (project / "edited_dynamic.py").write_text(
             f"import asyncio, os, tutti\n@tutti.step\ndef do(name):\n    with open('{tmp_path}/journal', 'a+') as file:\n"
             f"        print(name + os.environ.get('SUFFIX', ''), file=file)\n        assert name[0] != '!' and (name != 'flaky' or file.tell() > 6)\n"
@@ -48,7 +48,11 @@ def run_version_fixture(node, tmp_path, monkeypatch):
         )
         sys.modules.pop("edited_dynamic", None)
         workflow = importlib.import_module("edited_dynamic").edited_dynamic
-        runs.append(runs[-1].restart(version=node.push(workflow)) if runs else node.start(workflow))
+        runs.append(
+            runs[-1].restart(version=node.push(workflow), keep=keep)
+            if runs
+            else node.start(workflow)
+        )
         return runs[-1]
 
     return run_version

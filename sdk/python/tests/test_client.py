@@ -266,11 +266,23 @@ def test_a_start_leaves_the_triggers_of_a_deployed_workflow(node, capsys, name, 
     ("name", "options"),
     [("manual", {}), ("annual", NEW_YEAR), ("awaited", {"start_on": {"client/never": []}})],
 )
-def test_a_start_with_the_same_triggers_deploys_its_code(node, name, options):
+def test_a_start_with_the_same_triggers_deploys_its_code_on_a_local_server(node, name, options):
     for word in ("old", "new"):
         node.start(echoing(word, name, **options)).wait(PATIENCE)
     run = node.start(name)
     assert (run.wait(PATIENCE), run.logs("shell")) == ("SUCCEEDED", "new\n")
+
+
+def test_a_start_on_another_server_changes_no_schedule_and_no_workflow_of_others(node):
+    with tutti.Client(node.url, user="ana") as ana, tutti.Client(node.url, user="bob") as bob:
+        assert ana.start(echoing("draft", "drafted", **NEW_YEAR)).wait(PATIENCE) == "SUCCEEDED"
+        assert not node.get("/workflows/drafted/versions/latest")["is_active"]
+        for name, options, other in (("nightly", NEW_YEAR, ana), ("owned", {}, bob)):
+            ana.push(echoing("billing", name, **options))
+            run = other.start(echoing("experiment", name, **options))
+            assert (run.wait(PATIENCE), run.logs("shell")) == ("SUCCEEDED", "experiment\n")
+            assert "billing" in str(node.get(f"/workflows/{name}/versions/active"))
+        assert run.workflow_id == "owned.trial-bob"
 
 
 def test_a_start_leaves_the_schedule_of_a_subworkflow(node):

@@ -305,13 +305,17 @@ def test_a_restart_warns_if_a_kept_uuid_goes_to_a_changed_call(run_version, jour
     assert "A key from tutti.uuid()" in run.logs("result", "stderr")
 
 
-def test_a_restart_warns_if_the_file_of_a_kept_call_was_edited(run_version, tmp_path):
-    body = "tutti.job('NoOp')(file=tutti._api.job.ProjectFile(os.path.dirname(__file__) + '/query.sql'))"
-    (tmp_path / "project/query.sql").write_text("select 1")
-    failure(run_version(f"{body}; 1 / 0"))
-    (tmp_path / "project/query.sql").write_text("select 2")
-    (run := run_version(body)).result(PATIENCE)
-    assert "has changed, but the restart keeps" in run.logs("result", "stderr")
+def test_a_restart_repeats_a_call_whose_code_or_file_was_edited(run_version, journal, tmp_path):
+    def effects(word, query, keep=()):
+        (tmp_path / "project/query.sql").write_text(query)
+        step = f"@tutti.step\ndef say():\n    os.system('echo {word} >> {tmp_path}/journal')"
+        assert "ZeroDivision" in failure(run_version(f"do('a'); say(); 1 / 0\n{step}", keep=keep))
+        return journal()
+
+    assert effects("one", "select 1") == "a one"
+    assert effects("two", "select 1") == "two"
+    assert effects("three", "select 1", keep=["say"]) == ""
+    assert effects("three", "select 2") == "a three"
 
 
 @pytest.mark.parametrize("sleep", ["tutti.sleep(3600)", "asyncio.run(asyncio.sleep(3600))"])

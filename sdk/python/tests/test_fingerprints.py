@@ -1,4 +1,4 @@
-"""A restart with new code keeps a result only for the same call, and warns only about steps that have changed."""
+"""A restart with new code keeps a result only for the same call, with the same code."""
 
 import importlib
 import json
@@ -38,8 +38,8 @@ def flow() -> list[str]:
 FIXED = SOURCE.replace('raise ValueError("bug")', "pass")
 
 
-def restart(node, tmp_path, monkeypatch, name, source, first=SOURCE):
-    """Fails in the first version, and restarts in the second. Returns the new run, and its warnings."""
+def restart(node, tmp_path, monkeypatch, name, source, first=SOURCE, keep=()):
+    """Fails in the first version, and restarts in the second. Returns the new run."""
     monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.setattr(sys, "dont_write_bytecode", True)
     (tmp_path / f"{name}.py").write_text(first.replace("NAME", name))
@@ -47,24 +47,18 @@ def restart(node, tmp_path, monkeypatch, name, source, first=SOURCE):
     run = node.start(module.flow)
     assert run.wait(PATIENCE) == "FAILED"
     (tmp_path / f"{name}.py").write_text(source.replace("NAME", name))
-    again = run.restart(version=node.push(importlib.reload(module).flow))
+    again = run.restart(version=node.push(importlib.reload(module).flow), keep=keep)
     again.wait(PATIENCE)
-    timeline = node.get(f"/workflows/{name}/instances/{run.instance_id}/runs/2")["timeline"]
-    return again, [event["message"] for event in timeline if event.get("level") == "WARN"]
+    return again
 
 
 def test_a_call_does_not_get_the_kept_result_of_another(node, tmp_path, monkeypatch):
     source = FIXED.replace("# more", 'results.append(publish("users", child(load("users"))))')
-    run, warnings = restart(node, tmp_path, monkeypatch, "inserted_call", source)
+    run = restart(node, tmp_path, monkeypatch, "inserted_call", source)
     assert run.result() == [
         "users: rows of users!",
         "orders: ['rows of orders!', 'rows of ordersa!', 'rows of ordersb!']",
     ]
-    assert len(warnings) == 1
-    assert (
-        "the steps [child, each_item, load, project_files] call another function or have other arguments"
-        in warnings[0]
-    )
 
 
 def test_a_new_default_repeats_the_calls_that_depend_on_it(node, tmp_path, monkeypatch):
@@ -73,7 +67,7 @@ def test_a_new_default_repeats_the_calls_that_depend_on_it(node, tmp_path, monke
             '("orders"', "(table"
         )
 
-    run, (warning,) = restart(
+    run = restart(
         node,
         tmp_path,
         monkeypatch,
@@ -82,39 +76,31 @@ def test_a_new_default_repeats_the_calls_that_depend_on_it(node, tmp_path, monke
         with_default(SOURCE, "orders"),
     )
     assert run.result() == ["users: ['rows of users!', 'rows of usersa!', 'rows of usersb!']"]
-    assert (
-        "the steps [child, each_item, load, project_files] call another function or have other arguments"
-        in warning
-    )
 
 
 def test_a_loop_runs_again_if_the_steps_in_it_get_other_ids(node, tmp_path, monkeypatch):
-    run, _ = restart(
+    run = restart(
         node, tmp_path, monkeypatch, "renumbered_loop", FIXED.replace("# more", 'clean("first")')
     )
     assert run.result() == ["orders: ['rows of orders!', 'rows of ordersa!', 'rows of ordersb!']"]
 
 
-def test_a_fix_of_the_failed_step_keeps_the_others_without_a_warning(node, tmp_path, monkeypatch):
-    run, warnings = restart(
-        node, tmp_path, monkeypatch, "fixed_step", "# A comment moves all lines.\n" + FIXED
-    )
-    assert (run.status(), warnings) == ("SUCCEEDED", [])
+def test_a_fix_of_the_failed_step_keeps_the_others(node, tmp_path, monkeypatch, capsys):
+    run = restart(node, tmp_path, monkeypatch, "fixed_step", "# A comment moves lines.\n" + FIXED)
+    assert run.status() == "SUCCEEDED"
+    assert "again" not in capsys.readouterr().err
 
 
-def test_the_warning_names_the_steps_that_run_edited_code(node, tmp_path, monkeypatch):
-    run, (warning,) = restart(
-        node, tmp_path, monkeypatch, "edited_helper", FIXED.replace('"!"', '"?"')
-    )
-    assert "changes the completed steps [child, each_item] or a file" in warning
-    assert "rows of orders!" in run.result()[0]
+def test_an_edited_helper_repeats_the_steps_that_run_it(node, tmp_path, monkeypatch, capsys):
+    run = restart(node, tmp_path, monkeypatch, "edited_helper", FIXED.replace('"!"', '"?"'))
+    assert run.result() == ["orders: ['rows of orders?', 'rows of ordersa?', 'rows of ordersb?']"]
+    assert "tutti: note: The finished steps [child, each_item" in capsys.readouterr().err
 
 
-def test_the_client_prints_the_warnings_of_a_restart(node, tmp_path, monkeypatch, capsys):
-    _, (warning,) = restart(
-        node, tmp_path, monkeypatch, "printed_warning", FIXED.replace('"!"', '"?"')
-    )
-    assert f"tutti: warning: {warning}" in capsys.readouterr().err
+def test_the_user_can_keep_a_step_with_edited_code(node, tmp_path, monkeypatch):
+    source = FIXED.replace('"!"', '"?"')
+    run = restart(node, tmp_path, monkeypatch, "kept_helper", source, keep=["child"])
+    assert run.result() == ["orders: ['rows of orders!', 'rows of ordersa?', 'rows of ordersb?']"]
 
 
 EFFECTS = """import tutti
@@ -158,14 +144,15 @@ def test_a_restart_repeats_exactly_the_work_that_an_edit_has_outdated(
     node, tmp_path, monkeypatch, name
 ):
     body, first_values, restart_values = EDITS[name]
-    source = EFFECTS.replace("LOG", str(tmp_path / "log")) + textwrap.indent(body, "    ")
+    log = tmp_path.with_suffix(".log")  # In the project, it would be a changed file.
+    source = EFFECTS.replace("LOG", str(log)) + textwrap.indent(body, "    ")
     old = source.replace("IS_NEW", "False").replace("DEFAULT", "1")
     new = source.replace("IS_NEW", "True").replace(
         "DEFAULT", "5" if name == "default_in_loop" else "1"
     )
-    run, _ = restart(node, tmp_path, monkeypatch, name, new, old)
+    run = restart(node, tmp_path, monkeypatch, name, new, old)
     assert run.status() == "SUCCEEDED"
-    assert (tmp_path / "log").read_text().split() == first_values.split() + restart_values.split()
+    assert log.read_text().split() == first_values.split() + restart_values.split()
 
 
 @pytest.mark.parametrize("name", ["control_flow.loops", "ordinary.ordered"])

@@ -126,7 +126,9 @@ def test_a_table_from_outside_is_not_trusted_after_the_engine_has_copied_it(node
 def test_new_code_restarts_an_instance_of_the_release(node, run_released, tmp_path):
     assert run_released(RELEASED_START, node.url, tmp_path / "marker") == "FAILED"
     (tmp_path / "marker").touch()
-    run = node.get_run(routes.resuming).restart(version=node.push(routes.resuming))
+    old = node.get_run(routes.resuming)
+    finished = [step for step, status in old.steps().items() if status == "SUCCEEDED"]
+    run = old.restart(version=node.push(routes.resuming), keep=finished)
     assert (
         run.result(PATIENCE) == [SUMMARY[0]] * 3 + ["2026-03-30T00:00:00+01:00"] + [SUMMARY[0]] * 2
     )
