@@ -6,6 +6,7 @@ import pytest
 from copy_harness import Copier
 from harness import ROOT, Node
 from mariadb_harness import Mariadb, lazy_certificates
+from markers import pytest_collection_modifyitems, pytest_configure  # noqa: F401
 from minio_harness import Minio
 from postgres_harness import Postgres
 from scratch import delete_scratch  # noqa: F401
@@ -13,20 +14,6 @@ from skips import pytest_make_collect_report, pytest_runtest_makereport, pytest_
 from spark_harness import Standalone
 from warehouse_clients import ClickhouseClient
 from yaml_format_fixtures import in_maestro_format, in_strict_format  # noqa: F401
-
-
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Function]) -> None:
-    """Applies the marker `sample` of pytest.ini. A nightly file runs all cases of what it imports."""
-
-    def is_selected(item: pytest.Function) -> bool:
-        marker = item.get_closest_marker("sample")
-        if marker is None or item.path.name.startswith("nightly_"):
-            return True
-        return all(item.callspec.params[name] in values for name, values in marker.kwargs.items())
-
-    if config.getoption("markexpr") != "sample":
-        config.hook.pytest_deselected(items=[item for item in items if not is_selected(item)])
-        items[:] = filter(is_selected, items)
 
 
 @pytest.fixture(scope="module")

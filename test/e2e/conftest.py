@@ -4,6 +4,7 @@ import subprocess
 
 import pytest
 from harness import BIN, ROOT, Cluster, Node
+from markers import pytest_collection_modifyitems, pytest_configure  # noqa: F401
 from minio_harness import Minio
 from scratch import delete_scratch  # noqa: F401
 from service_harness import build_example

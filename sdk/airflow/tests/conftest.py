@@ -7,6 +7,7 @@ import tempfile
 
 import pytest
 from harness import Node
+from markers import pytest_collection_modifyitems, pytest_configure  # noqa: F401
 from skips import pytest_make_collect_report, pytest_runtest_makereport, pytest_sessionfinish  # noqa: F401
 from wheel_harness import install_sdk_wheels
 from yaml_format_fixtures import in_maestro_format, in_strict_format  # noqa: F401

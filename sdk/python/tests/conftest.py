@@ -4,6 +4,7 @@ import sys
 
 import pytest
 from harness import BIN
+from markers import pytest_collection_modifyitems, pytest_configure  # noqa: F401
 from projects import project_fixture  # noqa: F401
 from scratch import delete_scratch  # noqa: F401
 from skips import pytest_make_collect_report, pytest_runtest_makereport, pytest_sessionfinish  # noqa: F401
