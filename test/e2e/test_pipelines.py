@@ -285,6 +285,14 @@ def test_a_setting_without_effect_gets_a_warning(node, keys, message):
     ("keys", "message"),
     [
         ("jobs: [job: {id: a, type: noop, if: rows >}]", "syntax error"),
+        ('schedule: "0 0 30 2 *"\njobs: [job: {id: a, type: noop}]', "no date matches"),
+        ("jobs: [job: {id: a, type: noop, tags: [$owner]}]", "a tag is not evaluated"),
+        ("jobs: [job: {id: a, type: noop, if: owner == '$owner'}]", "between quotes"),
+        ("jobs: [job: {id: a, type: noop, wait_for: {s: {}}, timeout: 1h}]", "write wait_timeout"),
+        (
+            "jobs: [foreach: {id: f, loop_params: {n: [1]}, failure_mode: IGNORE_FAILURE, jobs: [job: {id: a, type: noop}]}]",
+            "set max_failures: all",
+        ),
         (
             "jobs: [foreach: {id: l, ranges: {i: {to: 1}}, jobs: [job: {id: a, type: noop, depends_on_past: true}]}]",
             "set it on the loop",

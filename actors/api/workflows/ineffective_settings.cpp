@@ -3,6 +3,8 @@
 #include "actors/api/workflows/risky_settings.hpp"
 #include "actors/api/workflows/trigger_hints.hpp"
 #include "runtime/access/step_rights.hpp"
+#include "runtime/cron/schedule.hpp"
+#include "runtime/dsl/dsl.hpp"
 #include "runtime/engine/rules/job/isolation.hpp"
 #include "runtime/engine/rules/params/unpassed_params.hpp"
 
@@ -11,14 +13,31 @@
 
 namespace tutti::http {
 
+namespace {
+
+/// A schedule whose dates are all in the past is valid, because backfills use it.
+void add_impossible_schedules(const std::vector<model::time_trigger>& triggers,
+                              std::vector<std::string>& errors) {
+  for (std::size_t at = 0; at < triggers.size() && at < dsl::hint_limit; ++at) {
+    const auto& expression = triggers[at].cron;
+    auto trigger = cron::trigger_of(triggers[at]);
+    trigger.business_days = nullptr;
+    if (const auto times = cron::make_schedule(trigger, {}, 0);
+        expression && times && !times->unbounded().next(0))
+      errors.push_back("workflow.timeTriggers[" + std::to_string(at)
+                       + "] never fires: no date matches [" + *expression + "]");
+  }
+}
+
+} // namespace
+
 std::vector<std::string> strict_setting_errors(const model::workflow_create_request& request) {
   const auto& definition = request.workflow;
   auto errors = engine::misplaced_isolation(definition);
   for (const auto* step : access::all_steps(definition.steps))
     add_abandoned_iterations_hint(*step, errors);
   if (definition.time_triggers)
-    add_schedule_hints(*definition.time_triggers, errors);
-  add_key_strategy_hint(request, errors);
+    add_impossible_schedules(*definition.time_triggers, errors);
   add_date_key_hints(definition, errors);
   return errors;
 }

@@ -12,6 +12,23 @@
 // the files that it fails there, so a new check does not fail an older file that has passed.
 namespace tutti::http {
 
+namespace {
+
+void add_schedule_hints(const std::vector<model::time_trigger>& triggers,
+                        std::vector<std::string>& out) {
+  // A fixed start, so that a document gets the same hints whenever it is checked.
+  constexpr std::int64_t year_2026_ms = 1'767'225'600'000;
+  for (std::size_t i = 0; i < triggers.size() && i < dsl::hint_limit; ++i) {
+    const auto times = cron::make_schedule(cron::trigger_of(triggers[i]), {}, year_2026_ms);
+    if (times && !times->next(year_2026_ms))
+      out.push_back("workflow.timeTriggers[" + std::to_string(i)
+                    + "] never fires: no future date matches [" + triggers[i].cron.value_or("")
+                    + "]");
+  }
+}
+
+} // namespace
+
 std::vector<std::string> unitless_age_hints(const std::optional<model::properties>& properties) {
   std::vector<std::string> out;
   const auto check = [&](const std::string& name, const std::optional<model::parsable_long>& age) {
@@ -41,19 +58,6 @@ std::vector<std::string> risky_setting_hints(const model::workflow_create_reques
   add_capped_setting_hints(request, out);
   add_date_key_hints(request.workflow, out);
   return out;
-}
-
-void add_schedule_hints(const std::vector<model::time_trigger>& triggers,
-                        std::vector<std::string>& out) {
-  // A fixed start, so that a document gets the same hints whenever it is checked.
-  constexpr std::int64_t year_2026_ms = 1'767'225'600'000;
-  for (std::size_t i = 0; i < triggers.size() && i < dsl::hint_limit; ++i) {
-    const auto times = cron::make_schedule(cron::trigger_of(triggers[i]), {}, year_2026_ms);
-    if (times && !times->next(year_2026_ms))
-      out.push_back("workflow.timeTriggers[" + std::to_string(i)
-                    + "] never fires: no future date matches [" + triggers[i].cron.value_or("")
-                    + "]");
-  }
 }
 
 void add_abandoned_iterations_hint(const model::step& step, std::vector<std::string>& out) {

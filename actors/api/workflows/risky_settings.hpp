@@ -17,10 +17,6 @@ std::vector<std::string> unitless_age_hints(const std::optional<model::propertie
 std::vector<std::string> risky_setting_hints(const model::workflow_create_request& request,
                                              bool checks_schedules = true);
 
-/// Triggers that never fire.
-void add_schedule_hints(const std::vector<model::time_trigger>& triggers,
-                        std::vector<std::string>& out);
-
 /// A loop that succeeds although it leaves iterations out after a failure.
 void add_abandoned_iterations_hint(const model::step& step, std::vector<std::string>& out);
 

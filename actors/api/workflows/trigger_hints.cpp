@@ -238,16 +238,11 @@ void add_trigger_hints(const model::workflow& definition, std::vector<std::strin
 
 void add_start_on_hints(const model::workflow_create_request& request,
                         std::vector<std::string>& hints) {
-  if (const auto& triggers = request.workflow.signal_triggers)
-    for (const auto& trigger : *triggers)
-      add_last_hour_hints(trigger, hints);
-  add_key_strategy_hint(request, hints);
-}
-
-void add_key_strategy_hint(const model::workflow_create_request& request,
-                           std::vector<std::string>& hints) {
   using enum model::run_rule;
   const auto& triggers = request.workflow.signal_triggers;
+  if (triggers)
+    for (const auto& trigger : *triggers)
+      add_last_hour_hints(trigger, hints);
   const auto has_keys = [](const model::signal_trigger& trigger) {
     return trigger.key_params && !trigger.key_params->empty();
   };

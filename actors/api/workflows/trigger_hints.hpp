@@ -19,8 +19,4 @@ void add_start_on_hints(const model::workflow_create_request& request,
 /// Warns about a number that is added to the date key of `start_on`.
 void add_date_key_hints(const model::workflow& definition, std::vector<std::string>& hints);
 
-/// One of those: a run strategy under which the runs of different keys stop each other.
-void add_key_strategy_hint(const model::workflow_create_request& request,
-                           std::vector<std::string>& hints);
-
 } // namespace tutti::http
