@@ -42,7 +42,7 @@ def test_the_log_says_if_processes_were_killed(node, script, is_noted):
     ("work", "timeout", "error"),
     [
         ("sleep 0.2; echo done", 60, ""),
-        ("sleep 0.2; false", 60, "a background process failed"),
+        ("sleep 0.2; exit 3", 60, "a background process failed"),
         ("tail -f /dev/null", 0, "was still running in the background"),
     ],
 )

@@ -133,7 +133,7 @@ def test_even_root_sees_nothing_of_the_server(walled, tmp_path):
     (walled.folder / "renewed").write_text("private")
     (walled.folder / "key").unlink()
     (walled.folder / "key").symlink_to("renewed")
-    script = f"""cd {walled.folder} && ls -A data && cat tutti.toml hidden renewed && ls papermill
+    script = f"""set +e; cd {walled.folder} && ls -A data && cat tutti.toml hidden renewed && ls papermill
         for x in {tmp_path} /root /var/lib; do test -e $x && echo sees $x; done
         for x in . /etc /step/params.json /proc/sys/kernel/hostname; do test -w $x && echo writes $x; done
         cat /proc/1/environ && echo reads init
@@ -145,7 +145,7 @@ def test_even_root_sees_nothing_of_the_server(walled, tmp_path):
 
 
 def test_a_step_sees_nothing_of_one_beside_it_and_a_stop_reaches_all_its_processes(walled):
-    look = "find /tmp /step /dev/shm -name mine | wc -l; ipcs -q | grep -c 0x; cat /proc/*/comm | grep -c sleep;"
+    look = "set +e; find /tmp /step /dev/shm -name mine | wc -l; ipcs -q | grep -c 0x; cat /proc/*/comm | grep -c sleep;"
     look += "grep -rls 'horse-batter[y]' /proc/[0-9]*/environ /step /dev/shm /tmp/mine | cut -d/ -f2 | uniq;"
     walled.ok("PUT", "/secrets?name=db", {"value": "horse-battery"})
     secrets = {"WORD": {"secret": "db"}, "FILE": {"secret": "db", "as": "file"}}
@@ -175,7 +175,7 @@ def test_a_shared_path_may_be_a_link_within_another(walled):
 
 
 def test_without_network_a_step_has_only_a_loopback_of_its_own(walled):
-    script = f"curl --noproxy '*' -so /dev/null {walled.url}/readyz; echo $?; grep -q 127.0.0.1 /proc/net/fib_trie"
+    script = f"set +e; curl --noproxy '*' -so /dev/null {walled.url}/readyz; echo $?; grep -q 127.0.0.1 /proc/net/fib_trie"
     assert Step(walled, script).output() == "0\n"
     assert Step(walled, script, sandbox={"network": False}).output() == "7\n"
 
@@ -337,7 +337,7 @@ def test_a_server_that_is_not_root_says_so_and_isolates_steps_of_its_own_user(mo
             assert (
                 "the server is not root, so all steps run as its own user" in node.log.read_text()
             )
-            script = f"id -u; ls -A {node.data}; cat /proc/1/maps; echo /proc/[0-9]*"
+            script = f"set +e; id -u; ls -A {node.data}; cat /proc/1/maps; echo /proc/[0-9]*"
             assert Step(node, script).output() == "41009\n/proc/1 /proc/2\n"
             assert (
                 "no node supports memory limits"

@@ -23,7 +23,7 @@ def error_of(step: Step) -> str:
 @pytest.mark.parametrize(
     ("script", "parts"),
     [
-        ("true\ncp missing out", ["No such file", "line 2: cp missing out"]),
+        ("true\ncp missing out", ["No such file", "(line 2: cp missing out)"]),
         ("cat missing |\n  gzip > out", ["No such file", "line 2: cat missing | gzip > out"]),
         ("n=$(grep -c x /dev/null)", ["line 1: n=$(grep -c x /dev/null)", '"|| true"']),
         ("echo $regoin", ["code 1: line 1: regoin: unbound variable", "${regoin:-}"]),
@@ -31,7 +31,8 @@ def error_of(step: Step) -> str:
         ("echo a | while read -r x; do\n  false\ndone", ["line 2: false"]),
         ("trap 'echo cleanup >&2' EXIT\nfalse", ["code 1: line 2: false"]),
         ("yes | head -1 > /dev/null\n(false; echo next)", ["line 2: false"]),
-        ("{ sleep 0.5; false; } &\nwait", ["line 2: wait"]),
+        ("{ sleep 0.5; false; } &\nwait", ["line 1: false"]),
+        ("true\nnosuch", ["code 127: line 2: nosuch: command not found (line 2: nosuch)"]),
     ],
 )
 def test_a_failed_command_ends_the_script_and_is_named(node, script, parts):

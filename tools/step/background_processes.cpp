@@ -44,6 +44,11 @@ bool background_processes::ends_wait(pid_t session) {
   auto work = command_status_ == 0 ? worker::programs_in_session(session)
                                    : std::vector<std::string>{};
   std::erase(work, "sleep");
+  // A process that has just ended is not listed. Its status must be taken first.
+  if (siginfo_t ended{}; command_status_ == 0 && work.empty()
+                         && ::waitid(P_ALL, 0, &ended, WEXITED | WNOHANG | WNOWAIT) == 0
+                         && ended.si_pid != 0)
+    return false;
   if (!work.empty() && std::chrono::steady_clock::now() < deadline_)
     return false;
   if (!work.empty()) {

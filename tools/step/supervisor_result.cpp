@@ -90,7 +90,8 @@ void supervisor::complete_result() {
     result_.exit_code = 1;
   const bool failed = result_.exit_code != 0 || result_.signal != 0;
   if (failed && !result_.terminated && result_.message.empty()) {
-    const auto failure = read_failed_command(err_end_.tail(), result_.exit_code);
+    const auto failure = read_failed_command(err_end_.tail(), result_.exit_code,
+                                             order_.argv.empty() ? "" : order_.argv.back());
     result_.message = failure.message;
     result_.excerpt = error_excerpt(out_end_.tail(), failure.output);
   }

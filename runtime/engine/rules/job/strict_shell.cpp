@@ -95,7 +95,7 @@ tutti_ignores_sigpipe() {
 /// tools/step/failed_command.hpp.
 constexpr std::string_view bash_error_code = R"sh(tutti_on_error() {
   local IFS=$' \t' status=$1 line=$2 command=${3%%$'\n'*} file=${BASH_SOURCE[1]-} is_end= lines
-  local place="line $line" remedy='; to ignore its failure, append "|| true"'
+  local place="line $line" remedy='; if that is no error, append "|| true"'
   shift 3
   [[ $command != '. "$0"' && $command != 'eval "$tutti_code"' ]] || is_end=1
   if ((status == 141)) && { tutti_ignores_sigpipe "$@" || ((BASH_SUBSHELL)); }; then return; fi
