@@ -71,8 +71,8 @@ def test_running_a_file_replaces_no_schedule_and_no_workflow_of_another_user(nod
         return json.loads(node.run(document(name, keys)).stdout)["workflow_id"]
 
     daily, edited = "schedule: 0 6 1 1 *, " + NOOP, NOOP.replace("id: a", "id: b")
-    assert started("daily", daily) == "daily.trial-ana"
-    assert node.call("GET", "/workflows/daily/versions/latest").status == 404
+    assert [started("draft", daily.replace("0 6", at)) for at in ("0 7", "0 8")] == ["draft"] * 2
+    assert not node.get("/workflows/draft/versions/default")["is_active"]
     node.push(document("daily", daily))
     assert started("daily", daily) == "daily"
     assert started("daily", edited) == "daily.trial-ana"

@@ -1,12 +1,19 @@
 #pragma once
 
+#include "tools/ctl/api/plans.hpp"
 #include "tools/ctl/definition_file.hpp"
 #include "tools/ctl/invocation.hpp"
 
 namespace tutti::ctl {
 
-/// Why `tutti run FILE` must not push these definitions, as a clause. Empty if the push would
-/// change no version that a trigger starts, or that someone else may rely on.
-result<std::string> reason_against_push(const invocation& call, const definition_set& definitions);
+/// How `tutti run FILE` stores its definitions, so that it changes no version that a trigger
+/// starts, or that someone else may rely on.
+struct run_protection {
+  std::string reason_for_trial{}; ///< a clause; empty if the definitions can be pushed
+  /// For the push of each definition. Triggers that are not on yet stay off.
+  std::vector<plan_options> push_options{};
+};
+
+result<run_protection> protection_of(const invocation& call, const definition_set& definitions);
 
 } // namespace tutti::ctl

@@ -12,6 +12,8 @@
 #include "tools/ctl/python_export.hpp"
 #include "tools/ctl/run_param.hpp"
 
+#include <algorithm>
+
 namespace tutti::ctl {
 
 namespace {
@@ -37,14 +39,19 @@ exit_code use_personal_environment(invocation& call, run_request& request,
 }
 
 exit_code protect_loose_workflow(const invocation& call, run_request& request) {
-  const auto reason = reason_against_push(call, request.definitions);
-  if (!reason)
-    return report(call, reason.error());
-  if (reason->empty())
-    return exit_code::ok;
+  auto protection = protection_of(call, request.definitions);
+  if (!protection)
+    return report(call, protection.error());
   const auto& argument = call.given.words.front();
-  const auto rule = argument + " runs as a trial, because " + *reason;
   const auto remedy = "deploy it, run: tutti push " + shell_operand(argument);
+  if (protection->reason_for_trial.empty()) {
+    request.push_options = std::move(protection->push_options);
+    if (!std::ranges::all_of(request.push_options, &plan_options::empty))
+      call.err() << "tutti: " << one_line("the triggers of " + argument + " stay off. To " + remedy)
+                 << "\n";
+    return exit_code::ok;
+  }
+  const auto rule = argument + " runs as a trial, because " + protection->reason_for_trial;
   if (call.given.has("version") || call.given.switched_off.contains("trial"))
     return report_usage(call, rule + "; to " + remedy);
   call.err() << "tutti: " << one_line(rule + ". To " + remedy) << "\n";

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "tools/ctl/api/plans.hpp"
 #include "tools/ctl/definition_file.hpp"
 #include "tools/ctl/invocation.hpp"
 
@@ -14,6 +15,7 @@ struct run_request {
   std::string version;
   boost::json::object params;
   std::string data_folder;
+  std::vector<plan_options> push_options; ///< empty, or one for each definition
   bool is_trial = false;
   bool is_personal = false; ///< the command has selected the personal environment
   bool is_deployed = false; ///< the file needs no push

@@ -100,8 +100,9 @@ push_outcome push_run_request(const invocation& call, const server_link& link,
   if (request.is_deployed || !request.file())
     return {};
   notice_filter notices{call, run_notices_file(call, "push")};
-  auto pushed = request.is_trial ? push_trials(call, link, request.definitions)
-                                 : push_definitions(call, link, request.definitions, true);
+  auto pushed = request.is_trial
+                  ? push_trials(call, link, request.definitions)
+                  : push_definitions(call, link, request.definitions, true, request.push_options);
   if (!pushed.failure)
     notices.print_new();
   return pushed;
