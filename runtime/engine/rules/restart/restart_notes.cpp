@@ -21,8 +21,9 @@ std::vector<std::string> restart_notes(const restart_difference& difference,
       out.push_back(fmt::format("{} [{}] {}", before, name_list(ids), after));
   };
   if (!difference.next->loop) {
-    add(decision.changed, "The finished steps",
-        "are outdated, and so are not kept. " + decision.first_change);
+    if (!decision.first_change.empty())
+      add(decision.changed, "The finished steps",
+          "are outdated, and so are not kept. " + decision.first_change);
     add(decision.outdated, fmt::format("In version {}, the steps", decision.spec.version_id),
         "call another function or have other arguments, or follow such a step, so they run again.");
     step_set answered;

@@ -1,7 +1,10 @@
 #include "runtime/engine/rules/restart/clauses/outdated_work.hpp"
 
+#include "runtime/engine/rules/graph/restart_path.hpp"
 #include "runtime/engine/rules/restart/approvals/actions.hpp"
 #include "runtime/engine/state/fingerprint.hpp"
+
+#include <algorithm>
 
 // The clause of the restart rule that keeps a run from mixing old and new values. Each run is
 // compared only with the one before it. That is enough, because that run has repeated whatever was
@@ -43,7 +46,10 @@ void run_outdated_steps(restart_draft& draft) {
     if (const auto change = change_of_result(draft, at)) {
       changed.add(at);
       draft.start(at, change.reason, "It runs again, because " + change.cause + ".");
-      if (draft.decision.first_change.empty())
+      const auto is_requested = at == draft.named
+                                || std::ranges::count(repeated_steps(draft.next.spec), draft.id(at))
+                                     > 0;
+      if (draft.decision.first_change.empty() && !is_requested)
         draft.decision.first_change = fmt::format("Step [{}] runs again, because {}.", draft.id(at),
                                                   change.cause);
     }
