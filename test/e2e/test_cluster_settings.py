@@ -165,7 +165,9 @@ def test_a_running_member_enforces_a_limit_that_another_has_set(start_cluster):
         return {"foreach": {"id": name, "loop_params": {name: [1, 2]}, "jobs": [body]}}
 
     def run(name, job):
-        text = json.dumps({"workflow": {"id": name, "owner": "ana", "jobs": [job]}})
+        text = json.dumps(
+            {"workflow": {"id": name, "owner": "ana", "params": {"extra": 0}, "jobs": [job]}}
+        )
         return cluster[0].run(text, "-p", "extra=1", code=None)
 
     long = {"job": noop["job"] | {"params": {"text": "x" * 2000}}}
