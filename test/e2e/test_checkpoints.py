@@ -59,7 +59,7 @@ def test_invalid_and_outdated_saves_change_nothing(node):
     run = Run(
         node,
         job(
-            "mkdir d; touch d/x; tutti checkpoint save .; tutti checkpoint load d 2>&1; tutti checkpoint save missing 2>&1; sleep 600"
+            "set +e; mkdir d; touch d/x; tutti checkpoint save .; tutti checkpoint load d 2>&1; tutti checkpoint save missing 2>&1; sleep 600"
         ),
     )
     eventually(lambda: "cannot save 'missing'" in run.log())

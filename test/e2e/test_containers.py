@@ -123,7 +123,7 @@ def test_shared_memory_and_the_visible_cgroup_follow_the_memory_limit(boxed):
     fill = "dd if=/dev/zero of=/dev/shm/data bs=1M count=100 status=none"
     assert Step(boxed, fill, container=IMAGE).status == "SUCCEEDED"
     script = f"""{fill} && cd {parent}/tutti-$TUTTI_STEP_UUID && set -- ../* && echo $#
-        cat memory.max memory.limit_in_bytes 2> /dev/null; test -w cgroup.procs || echo read-only"""
+        cat memory.max memory.limit_in_bytes 2> /dev/null || true; test -w cgroup.procs || echo read-only"""
     step = Step(boxed, script, "boss", run_as="root", container=IMAGE, sandbox={"memory_mb": 200})
     assert step.output().split() == ["1", str(200 << 20), "read-only"]
 

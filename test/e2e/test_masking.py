@@ -211,7 +211,7 @@ def test_masked_reports_of_a_worker_are_not_used(node):
     )
 
 
-PRINTERS = r"""
+PRINTERS = r"""#!/bin/sh
 export -p | grep '^export PW='
 set | grep '^PW='
 bash -c 'export | grep " PW="; set | grep ^PW=; printf "%q\n" "$PW"; echo "${PW@Q}"; exec 2>&1; set -x; : "$PW"'

@@ -222,7 +222,7 @@ def test_a_push_rejects_an_invalid_request(node, keys, message):
 )
 @maestro_format()
 def test_the_setting_stays_a_parameter_outside_the_strict_format(node, value):
-    step = Step(node, "echo $$job_resources $$OMP_NUM_THREADS", job_resources=value)
+    step = Step(node, "echo $$job_resources $${OMP_NUM_THREADS:-}", job_resources=value)
     assert json.loads(step.output()) == value
     assert "reserves nothing" in step.end
 

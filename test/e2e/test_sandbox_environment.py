@@ -27,7 +27,7 @@ def test_a_uid_without_an_entry_gets_a_name(node):
 
 def test_a_step_that_owns_the_cgroups_sees_only_its_own_and_cannot_change_it(node):
     parent = need_cgroup("memory")
-    script = f"""cd {parent}/tutti-$TUTTI_STEP_UUID; file=$(ls memory.max memory.limit_in_bytes 2> /dev/null)
+    script = f"""cd {parent}/tutti-$TUTTI_STEP_UUID; file=$(ls memory.max memory.limit_in_bytes 2> /dev/null || true)
         cat $file; ls .. | wc -l; test -w $file || test -w .. || echo read-only"""
     step = Step(node, script, "boss", run_as="root", sandbox={"memory_mb": 64})
     assert step.output().split() == [str(64 << 20), "1", "read-only"]

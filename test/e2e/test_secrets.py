@@ -196,7 +196,7 @@ def test_params_never_become_references(node):
         "plain",
         secret="db/password",
         secrets={"PW": "db/password"},
-        script='echo "[$PW] $secret $given"',
+        script='set +u; echo "[$PW] $secret $given"',
     )
     reference = {"type": "STRING_MAP", "value": {"secret": "db/password"}}
     run = Run(

@@ -170,7 +170,7 @@ def test_generated_scripts_print_the_same_after_a_conversion(node):
                 "type": "shell",
                 "count": i,
                 "script": "\n".join(
-                    ["set -e", "own=mine", *(random_line(rng).rstrip() for _ in range(8))]
+                    ["set +u", "own=mine", *(random_line(rng).rstrip() for _ in range(8))]
                 ),
             }
         }
