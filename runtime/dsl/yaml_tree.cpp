@@ -233,7 +233,10 @@ bool parse(const yaml_text& source, tree_builder& builder, report& out) {
       return true;
     tree_builder second{source};
     if (parser.HandleNextDocument(second) && second.root && second.root->kind != node_kind::null) {
-      out.add(second.root->at, "a second document starts here, expected one document");
+      // A first line that is no key ends the first document.
+      const auto is_text = builder.root && builder.root->kind == node_kind::scalar;
+      out.add(second.root->at, "a second document starts here, expected one document"
+                                 + (is_text ? source.syntax_hint(builder.root->at, {}) : ""));
       return false;
     }
     return true;
