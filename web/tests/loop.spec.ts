@@ -201,6 +201,8 @@ test('one cause is retried with the mended version, then the rest', async ({ pag
   versionComes.open();
   await page.getByRole('button', { name: 'Restart 3' }).click();
   await expect(page.getByLabel('Use the active version 2')).toBeChecked();
+  await expect(region(page, 'Plan')).toContainText('Runs 8 iterations');
+  await page.getByLabel('Keep the finished work of fit').check();
   await expect(region(page, 'Plan')).toContainText('Runs 3 iterations');
   await dialogButton(page, 'Restart').click();
   await expect.poll(toasts).toContain('3 iterations restarted');

@@ -1,12 +1,13 @@
 import type { PlannedStep, RunPlan } from '../../api/types';
 
 const CHANGES = ['params_changed', 'definition_changed', 'files_changed'];
-const UNAVOIDABLE = ['requested', 'from_beginning', 'approval_required', 'not_started'];
+const UNAVOIDABLE = ['from_beginning', 'approval_required', 'not_started'];
 
-const hasFinishedWork = ({ status, iterations, child_run, calls }: PlannedStep) =>
-  status === 'SUCCEEDED' ||
-  status === 'COMPLETED_WITH_ERROR' ||
-  !!(iterations ?? child_run ?? calls);
+const hasInnerWork = ({ status, iterations, child_run, calls }: PlannedStep) =>
+  status !== 'SUCCEEDED' && !!(iterations ?? child_run ?? calls);
+
+const hasFinishedWork = (step: PlannedStep) =>
+  step.status === 'SUCCEEDED' || step.status === 'COMPLETED_WITH_ERROR' || hasInnerWork(step);
 
 /** The steps whose work a restart may repeat because of a change, and those that are `kept`. */
 export function keepableSteps(run: RunPlan | undefined, kept: string[]): string[] {
@@ -21,6 +22,7 @@ export function keepableSteps(run: RunPlan | undefined, kept: string[]): string[
     !step.is_hidden &&
     step.step_type !== 'Approval' &&
     !UNAVOIDABLE.includes(step.reason) &&
+    (step.reason !== 'requested' || hasInnerWork(step)) &&
     hasFinishedWork(step);
   const listed = run.steps
     .filter((step) => kept.includes(step.step_id) || isRepeated(step))
