@@ -2,6 +2,7 @@
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/dsl/write.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/push_defaults.hpp"
 #include "test/support/places.hpp"
 #include "test/support/skip.hpp"
 
@@ -99,7 +100,9 @@ TEST_CASE("definitions in JSON become documents that lose nothing") {
     ++count;
     const auto back = dsl::read_workflow(*written);
     REQUIRE(back);
-    CHECK((model::to_json(*back) == model::to_json(*read)));
+    auto pushed = *read;
+    model::add_push_defaults(pushed.workflow, false);
+    CHECK((model::to_json(*back) == model::to_json(pushed)));
   }
   CHECK(count > 0);
 }

@@ -202,7 +202,7 @@ def test_jobs_beyond_the_queue_of_a_node_begin_as_soon_as_there_is_room(start_no
     # Together they are larger than the queue of any machine.
     start = {
         "initiator": {"type": "MANUAL"},
-        "run_params": {"large": {"type": "STRING", "value": "x" * 300_000}},
+        "run_params": {"no-variable": {"type": "STRING", "value": "x" * 300_000}},
     }
     for _ in range(70):
         node.ok("POST", "/workflows/many/versions/latest/actions/start", start)

@@ -46,7 +46,7 @@ def test_a_failed_command_ends_the_script_and_is_named(node, script, parts):
     [
         "yes | head -1",
         'first() { yes | head -1; }\nx=$(first)\necho "$x"',
-        'echo "y$TUTTI_EXTERNAL_ID$TUTTI_CANCEL$TUTTI_CALL_STATE"',
+        'echo "y$TUTTI_EXTERNAL_ID$TUTTI_CANCEL$TUTTI_CALL_STATE$TUTTI_TOKEN"; test "$USER" = "$(id -un)"',
         "set +e\nfalse\necho y",
         "#!/bin/sh\nfalse\necho y$unset",
         "{ cd / && tail -f /dev/null; } &\nsleep 0.2\nkill $!\nwait $!\necho y",

@@ -99,7 +99,7 @@ TEST_CASE("SERIAL_LATEST_ONLY displaces a long queue in slices, however many sta
 
 TEST_CASE("large runs end a few at a time, and a stop that takes long is answered on the way") {
   world w;
-  w.push(one_job() + "params: {pad: " + std::string(150'000, 'x') + "}");
+  w.push(one_job() + "params: {no-variable: " + std::string(150'000, 'x') + "}");
   w.starts(32);
   lose_reports(w);
   w.stop_all();

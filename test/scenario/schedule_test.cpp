@@ -491,7 +491,7 @@ TEST_CASE("of more missed runs than one look takes, LAST_ONLY begins only the la
 TEST_CASE("large runs that were missed begin a few at a time, and none is lost") {
   world w;
   w.now = at("2026-01-01T10:05Z");
-  w.push(one_job() + "run_strategy: last_only\nparams: {pad: " + std::string(200'000, 'x') + "}", timed(hourly));
+  w.push(one_job() + "run_strategy: last_only\nparams: {no-variable: " + std::string(200'000, 'x') + "}", timed(hourly));
   std::vector<std::size_t> slices;
   w.hold_back = [&](const entity_id&, const message& what) {
     if (const auto* response = what.get_if<scheduled_started>())

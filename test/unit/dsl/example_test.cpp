@@ -96,11 +96,11 @@ TEST_CASE("the output of one step feeds a foreach, as in the article on backfill
   CHECK(
     steps
     == R"x([{"step":{"id":"step1","transition":{"successors":{"step2":"true"}},"type":"Shell",)x"
-       R"x("params":{"command":{"value":["backfill","--list"],"type":"STRING_ARRAY"}}}},)x"
+       R"x("params":{"command":{"value":["backfill","--list"],"type":"STRING_ARRAY","fail_fast":true}}}},)x"
        R"x({"foreach":{"id":"step2","transition":{},"params":{"loop_params":{"value":{"date":)x"
        R"x({"expression":"step1__dates","type":"LONG_ARRAY"}},"type":"MAP"}},"steps":[{"step":)x"
        R"x({"id":"load","transition":{},"type":"Shell","params":{"script":)x"
-       R"x({"value":"load ${date}","type":"STRING"}}}}]}}])x");
+       R"x({"value":"load ${date}","type":"STRING","fail_fast":true}}}}]}}])x");
 }
 
 } // namespace tutti::test

@@ -84,7 +84,8 @@ TEST_CASE("a shell job is a step type with ordinary params") {
   CHECK(
     steps_json("- job: {id: a, type: shell, command: echo hi, env: {A: b}}")
     == R"([{"step":{"id":"a","transition":{},"type":"Shell","params":{"command":)"
-       R"({"value":"echo hi","type":"STRING"},"env":{"value":{"A":"b"},"type":"STRING_MAP"}}}}])");
+       R"({"value":"echo hi","type":"STRING","fail_fast":true},)"
+ R"("env":{"value":{"A":"b"},"type":"STRING_MAP"}}}}])");
 }
 
 TEST_CASE("a subworkflow calls the workflow of its own id unless it names one") {

@@ -17,7 +17,7 @@ constexpr std::string_view shell_start_code = R"sh(tutti_run='. "$0"'
 for tutti_shell in /bin/bash bash /bin/sh; do command -v $tutti_shell > /dev/null && break; done
 export TUTTI_SHELL_START='tutti_code=${1-}
 set --
-: "${TUTTI_EXTERNAL_ID=}${TUTTI_CANCEL=}${TUTTI_CALL=}${TUTTI_CALL_STATE=}${TUTTI_ENV=}"
+: "${TUTTI_EXTERNAL_ID=}${TUTTI_CANCEL=}${TUTTI_CALL=}${TUTTI_CALL_STATE=}${TUTTI_ENV=}${TUTTI_TOKEN=}"
 : "${TUTTI_TRIAL=}${TUTTI_CPUS=}${TUTTI_GPUS=}${TUTTI_NO_NETWORK=}${TUTTI_CACHE_KEY=}"
 if [ -n "${BASH_VERSION-}" ]; then eval "$TUTTI_SHELL_BASH"
 elif (set -o pipefail) 2> /dev/null; then set -o pipefail; fi
@@ -89,6 +89,11 @@ tutti_ignores_sigpipe() {
   fi
   [[ $- != *e* ]] || { set +e -T; tutti_resume='set -e +T; tutti_resume=; trap - DEBUG'; }
 }
+)sh";
+
+/// Many scripts read `$USER`, which only a login sets. Bash knows the name without a process.
+constexpr std::string_view bash_user_code
+  = R"sh([[ ${USER+set} ]] || ((BASH_VERSINFO < 5)) || { USER='\u'; USER=${USER@P}; }
 )sh";
 
 /// Prints the failed command as it is written, without values. The supervisor reads this line; see
@@ -164,6 +169,7 @@ model::string_map strict_shell_variables() {
   variables.set("TUTTI_SHELL_START", std::string{shell_start_code});
   variables.set("TUTTI_SHELL_BASH", std::string{bash_kill_code}
                                       .append(bash_wait_code)
+                                      .append(bash_user_code)
                                       .append(bash_broken_pipe_code)
                                       .append(bash_error_code));
   return variables;
