@@ -146,7 +146,7 @@ TEST_CASE("a step that is stopped after a refusal starts no process") {
 TEST_CASE("a long range stays small in the order of a process, and reaches it whole") {
   world w;
   w.push("params: {\"!ids<array<long>>\": \"Util.intsBetween(0, 200000, 1);\"}\n"
-         + one_job("params: {n: 5}"));
+         + one_job("params: {n: 5}, env: {ids: ''}"));
   w.start();
   CHECK(last_launch(w).params_json.size() < 10'000);
   const auto all = boost::json::parse(all_params_json(last_launch(w)));
