@@ -121,6 +121,10 @@ private:
     // The kubelet halves each pair.
     started.code = std::regex_replace(model::to_text(container), std::regex{R"(\$\$)"}, "$$");
     std::erase(started.code, '\\');
+    // Only the strict format checks a notebook before it runs.
+    const std::string check_end = "2>/dev/null; } && ";
+    if (const auto check = started.code.find("{ ! python3 -I"); check != std::string::npos)
+      started.code.erase(check, started.code.find(check_end, check) + check_end.size() - check);
     engine::pod_update update;
     update.step_uuid = pod.step_uuid;
     update.phase = engine::pod_update::phase_type::succeeded;

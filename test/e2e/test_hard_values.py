@@ -180,17 +180,16 @@ def test_the_type_of_a_json_step_names_a_template_only_with_a_version(node):
 
 
 @pytest.mark.parametrize(
-    ("expression", "params", "warns"),
+    ("expression", "params", "is_rejected"),
     [("day + 1", {}, True), ("hour + 1", {}, False), ("day + 1", {"day": 20260101}, False)],
 )
-def test_a_sum_with_a_date_key_gets_a_warning(node, expression, params, warns):
+def test_a_sum_with_a_date_key_is_rejected(node, expression, params, is_rejected):
     workflow = {
         "id": "sum",
         "params": params,
         "start_on": {"hours": {"day": "$day", "hour": "$hour"}},
         "jobs": [{"job": {"id": "a", "type": "noop", "params": {"!next": expression}}}],
     }
-    assert (
-        "params.addDays(day, '1')"
-        in node.push("tutti: 2\nworkflow: " + json.dumps(workflow)).stderr
-    ) == warns
+    file = node.file("tutti: 2\nworkflow: " + json.dumps(workflow))
+    errors = node.tutti("push", file, code=4 if is_rejected else 0).stderr
+    assert ("params.addDays(day, '1')" in errors) == is_rejected

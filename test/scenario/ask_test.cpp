@@ -74,7 +74,16 @@ TEST_CASE("a branch that was not taken adds no item, except a zero in Maestro's 
   CHECK(w.step_param("a", "others") == "[1,3]");
   CHECK(w.step_param("a", "filled") == "[-1,2,-1]");
   const maestro_format lenient;
-  w.push(keys);
+  w.push(R"~(
+    dag: sequential
+    jobs:
+      - foreach:
+          id: f
+          ranges: {i: {from: 1, to: 4}}
+          jobs:
+            - job: {id: look, type: noop, transition: [IF i == 2 THEN s]}
+            - job: {id: s, type: noop, "!p<long>": "i"}
+      - job: {id: a, type: noop, "!all<array<long>>": "params.getFromForeach('f', 's', 'p')"})~");
   w.start();
   CHECK(w.step_param("a", "all", 2) == "[0,2,0]");
 }

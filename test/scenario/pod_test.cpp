@@ -314,7 +314,7 @@ TEST_CASE("a notebook may lie in a repository, and a command may come before it"
   CHECK(has(w.jobs.at("[wf][1][1][a]").script,
             "pip install papermill && git clone -b 'b' 'https://h/r.git' "
             "maestro_notebook_git_repo && cd \"maestro_notebook_git_repo/$(dirname "
-            "'sub/x.ipynb')\" && git checkout 'c1' && { python3 "));
+            "'sub/x.ipynb')\" && git checkout 'c1' && { ! python3 "));
   CHECK(has(w.jobs.at("[wf][1][1][a]").script,
             " && 'papermill' \"$(basename 'sub/x.ipynb')\" "
             "'o' -f \"$TUTTI_PARAMS\" --no-progress-bar --stdout-file - --log-output "

@@ -54,9 +54,8 @@ def test_top_level_code_gets_the_variables_of_the_env_file(node, name, top_level
     if target == ".":
         Path("tutti.yaml").write_text(f"project: {{name: {name}}}")
     assert "steps do not get TOKEN" in tutti(node, "push", target).stderr
-    with pytest.raises(RunFailed):
-        (run := node.start(f"{name}.main")).result(PATIENCE)
-    assert "tutti secret import .env" in messages(run)
+    with pytest.raises(RunFailed, match="the step reads TOKEN"):
+        node.start(f"{name}.main").result(PATIENCE)
     tutti(node, "secret", "import", ".env")
     pushed = tutti(node, "push", target)
     assert "secret import" not in pushed.stderr and TOKEN not in pushed.stdout

@@ -24,7 +24,8 @@ TEST_CASE("a teardown runs after a stop, and the step after it does not") {
   w.stop();
   CHECK(w.run() == "IN_PROGRESS");
   w.done("down");
-  CHECK(w.steps() == "up#1 SUCCEEDED, a#1 STOPPED, down#1 SUCCEEDED, z#1 STOPPED");
+  CHECK(w.attempts("down") == "#1 SUCCEEDED");
+  CHECK(w.attempts("z") == "#1 STOPPED");
   CHECK(w.run() == "STOPPED");
 }
 

@@ -7,6 +7,7 @@
 #include "runtime/base/shell_word.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/engine/messages/blob_reasons.hpp"
+#include "runtime/engine/messages/deployment_reasons.hpp"
 #include "tools/ctl/api/address.hpp"
 #include "tools/ctl/api/blobs.hpp"
 #include "tools/ctl/api/start_run.hpp"
@@ -274,6 +275,10 @@ exit_code report_definition_error(const invocation& call, const definition_file&
                                   const error& why) {
   const auto again = ", then: tutti " + call.command_name + " " + shell_operand(file.name);
   auto shown = why;
+  if (why.reason == error_reason::breaking_deployment) {
+    shown.message = file.name + ": " + why.message;
+    return report(call, shown);
+  }
   if (why.code != ec::bad_request && why.code != ec::unprocessable && why.code != ec::too_large) {
     shown.message = file.name + ": " + why.message;
     return report(call, shown,

@@ -119,8 +119,8 @@ std::string papermill_line(const model::notebook_command& x, const std::string& 
   if (has_repository)
     input = "\"$(basename " + input + ")\"";
   if (checked_names)
-    out += "{ " + std::string{notebook_check_command} + " " + input + *checked_names
-           + " 2>/dev/null || [ $? != 3 ]; } && ";
+    out += "{ ! " + std::string{notebook_check_command} + " " + input + *checked_names
+           + " 2>/dev/null; } && ";
   out += program + " " + input + " " + sh_word(*x.output_path) + " " + params + " --log-output";
   auto has_timeout = false;
   if (x.papermill_arguments)

@@ -4,9 +4,9 @@
 
 namespace tutti::engine {
 
-/// A command that exits with 3, and reports a non-retryable failure, if the notebook would run with
-/// other values than the step has. Its arguments are the notebook, and the names of the params that
-/// users set. It finds their values in the environment.
+/// A command that succeeds, and reports a non-retryable failure, only if the notebook would run
+/// with other values than the step has. Its arguments are the notebook, and the names of the params
+/// that users set. It finds their values in the environment.
 inline constexpr std::string_view notebook_check_command = R"sh(python3 -I -S -c '
 import ast, json, os, re, sys
 path, *names = sys.argv[1:]
@@ -41,7 +41,8 @@ if problem:
             json.dump({"failure": {"message": problem},
                        "artifacts": {"maestro_retry": {"type": "RETRY", "retryable": False}}}, file)
     finally:
-        sys.exit(3)
+        sys.exit(0)
+sys.exit(1)
 ')sh";
 
 } // namespace tutti::engine

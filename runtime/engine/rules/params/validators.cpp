@@ -69,8 +69,9 @@ status check_supplied_value(const std::string& name, const model::param& declare
     return bad_request("the value of param [" + name + "] violates its validator ["
                        + *declared.validator + "]");
   // Maestro stores any string as a validator. One that cannot be evaluated therefore rejects only
-  // the values of callers who have no more than the `run` role.
-  if (!good && (is_strict || model::origin::is_restricted_or_listed(value.origin)))
+  // the values of callers who have no more than the `run` role, or of any caller if it is strict.
+  const auto is_callers = is_strict && value.source != model::param_source::definition;
+  if (!good && (is_callers || model::origin::is_restricted_or_listed(value.origin)))
     return bad_request("the validator [" + *declared.validator + "] of param [" + name
                        + "] cannot be evaluated: " + good.error().message);
   // The entries of a map can have their own validators and origins.

@@ -8,7 +8,6 @@
 #include "runtime/engine/rules/params/param_schema.hpp"
 #include "runtime/engine/rules/params/spec_rules.hpp"
 #include "runtime/engine/rules/params/supplied_params.hpp"
-#include "runtime/engine/rules/start/event_values.hpp"
 #include "runtime/engine/rules/start/key_params.hpp"
 #include "runtime/engine/state/child_run.hpp"
 #include "runtime/engine/state/scheduled_dates.hpp"
@@ -163,8 +162,7 @@ status evaluate_run(run_spec& spec, const start_inputs& in, const surroundings& 
   // A restart has what the first run made of it.
   if (auto& alerting = spec.properties.alerting)
     alerting = params::resolve_alerting(*alerting, spec.params, inputs.instance);
-  TUTTI_TRY(set_timeout(spec, *in.definition, around.now));
-  return check_event_values(spec, *in.definition);
+  return set_timeout(spec, *in.definition, around.now);
 }
 
 model::timeline_event failure_event(const error& why, std::string headline, time_ms now) {

@@ -13,6 +13,7 @@
 #include "runtime/engine/rules/restart/restart_spec.hpp"
 #include "runtime/engine/rules/start/build.hpp"
 #include "runtime/engine/rules/start/calendar_coverage.hpp"
+#include "runtime/engine/rules/start/event_values.hpp"
 #include "runtime/engine/rules/start/single_step_run.hpp"
 #include "runtime/engine/state/backfill.hpp"
 #include "runtime/engine/state/call_turn.hpp"
@@ -201,6 +202,9 @@ status run_admission::create_instance(const start_run& x, std::int64_t version,
                 : evaluate_run(*spec, in, ctx_);
   if (good)
     good = check_date_key(*spec, definition->workflow);
+  // The plan of a backfill has chosen its values from the stored events.
+  if (good && !origin.backfill && !(origin.trial && origin.trial->inputs))
+    good = check_event_values(*spec, definition->workflow);
   if (good)
     good = check_calendar_coverage(*spec, scheduled, ctx_.now);
   TUTTI_TRY(good ? bundles_.require_uploads(*spec, definition->workflow) : unit{});
