@@ -99,6 +99,7 @@ warning_counts skipped_cleanups(const instance_memory& mem) {
     return steps[at].lifecycle == model::step_lifecycle::setup
            && mem.steps[at].brief.status == step_status::succeeded;
   };
+  const auto is_killed = mem.state.ending && mem.state.ending->kind == stop_kind::kill;
   warning_counts out;
   for (std::size_t teardown = 0; teardown < steps.size(); ++teardown) {
     if (!model::is_teardown(steps[teardown])
@@ -108,7 +109,8 @@ warning_counts skipped_cleanups(const instance_memory& mem) {
       const auto& step = mem.steps[at];
       if (step.in_dag
           && (!step.ended || step.brief.status == step_status::stopped
-              || step.brief.status == step_status::timed_out))
+              || step.brief.status == step_status::timed_out
+              || (is_killed && step.brief.status == step_status::fatally_failed)))
         out.add_once({.workflow_id = mem.run->defining_workflow(), .step_id = steps[at].id,
                       .reason = std::string{warning_reason::cleanup_skipped},
                       .message = reported_line(
