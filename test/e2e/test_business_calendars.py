@@ -59,7 +59,7 @@ def test_one_edit_updates_all_users_of_a_calendar(node, tmp_path):
 
 def test_a_trial_uses_the_local_project_file_also_in_a_loop(node, tmp_path):
     (tmp_path / "tutti.yaml").write_text(
-        f"project: {{name: local, {bank('2025-01-01, 2025-01-03')}}}"
+        f"project: {{name: local, {bank('2024-12-25, 2025-01-01, 2025-01-03')}}}"
     )
     job = f"job: {{id: a, type: shell, script: echo $TARGET_BUSINESS_DATE_MINUS_1 $TARGET_BUSINESS_DATE_PLUS_1_ISO > {tmp_path}/out}}"
     text = flow(

@@ -153,8 +153,10 @@ def test_quick_steps_run_exactly_once_while_the_node_is_killed(start_node, tmp_p
 
 def test_a_filling_disk_is_reported_and_loses_logs_only_with_a_retention(start_node, tmp_path):
     disk = shutil.disk_usage(tmp_path)
+    # Root may also use the blocks that the file system reserves.
+    free = disk.total - disk.used if os.geteuid() == 0 else disk.free
     node = start_node(
-        "--reserve-disk-bytes", f"{(disk.free - min(disk.free // 3, disk.total // 40)) >> 20}MB"
+        "--reserve-disk-bytes", f"{(free - min(free // 3, disk.total // 40)) >> 20}MB"
     )
     # The day appears with its logs, since the node removes an empty one. The newest 100 are spared.
     (tmp_path / "day").mkdir()

@@ -25,6 +25,7 @@ void announce_some(world& w, int from, int to) {
 
 TEST_CASE("instances go when they are old, with all that finds them; the newest stay") {
   world w;
+  w.options().signal_retention_ms = 400 * day * 1000;
   w.options().signals_kept = 2;
   announce_some(w, 1, 5);
   w.pass(399 * day);
@@ -39,6 +40,7 @@ TEST_CASE("instances go when they are old, with all that finds them; the newest 
 
 TEST_CASE("what was forgotten can be announced again, what is kept cannot") {
   world w;
+  w.options().signal_retention_ms = 400 * day * 1000;
   w.options().signals_kept = 1;
   announce_some(w, 1, 2);
   w.pass(407 * day);
@@ -48,6 +50,7 @@ TEST_CASE("what was forgotten can be announced again, what is kept cannot") {
 
 TEST_CASE("an instance goes for its own age, however many there are") {
   world w;
+  w.options().signal_retention_ms = 400 * day * 1000;
   w.options().signals_kept = 1;
   w.options().deletion_rows_max = 3;
   announce_some(w, 1, 10);

@@ -189,13 +189,15 @@ TEST_CASE(
   CHECK(w.attention() == "");
 }
 
-TEST_CASE("without a retention, a run, its record and its event stay, and need no timer") {
+TEST_CASE("without a retention, a run and its record stay, and need no timer") {
   dated_world w;
   w.push_dated("wf", "", "announce: {facts: {}}");
   w.start_day(5);
+  const auto rows = w.key_rows();
+  REQUIRE(rows > 0);
   w.pass(3000 * dated_day_s);
   CHECK(w.run() == "SUCCEEDED");
-  CHECK(w.key_rows() == 1);
+  CHECK(w.key_rows() == rows);
   CHECK(w.state().retention.due == 0);
   CHECK(w.state().keys.due == 0);
 }

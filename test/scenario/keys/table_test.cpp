@@ -104,6 +104,7 @@ TEST_CASE("a check of the whole table is replaced by the run of any day") {
 
 TEST_CASE("check results expire like events") {
   table_world w;
+  w.options().signal_retention_ms = std::int64_t{400} * 86'400'000;
   w.load(1, failed_check);
   w.pass(std::int64_t{401} * 86'400);
   CHECK(w.health() == "check_failed");
@@ -220,6 +221,7 @@ TEST_CASE("a run may omit a table of an earlier run, unless a workflow depends o
 TEST_CASE("a table expires entirely after its last write, unless a workflow depends on it") {
   for (const std::string_view use : {"", "start_on", "wait_for"}) {
     table_world w;
+    w.options().signal_retention_ms = std::int64_t{400} * 86'400'000;
     const auto latest_after = [&](std::int64_t days) {
       w.pass(days * 86'400);
       const auto id = engine::signal_entity(table_world::table);

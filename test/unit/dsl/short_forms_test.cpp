@@ -24,7 +24,7 @@ TEST_CASE("a schedule stands for time triggers in the zone of the workflow") {
         == request_json(R"(time_triggers:
 - {type: CRON, cron: 30 6 * * *, timezone: Asia/Tokyo}
 - {type: PREDEFINED, expression: "@daily", timezone: Asia/Tokyo}
-- {type: INTERVAL, interval: 90min}
+- {type: INTERVAL, interval: 90min, timezone: Asia/Tokyo, local_dates: true}
 - {type: CRON, cron: 30 2 * * *, timezone: Europe/Berlin, run_in_gap: true})"));
 }
 
