@@ -169,7 +169,9 @@ def test_a_sandbox_gets_a_copy_or_a_mounted_home(tmp_path: Path) -> None:
         node.stop()
 
 
-def test_tasks_get_secrets_as_variables_and_report_missing_ones(node: Node, tmp_path: Path) -> None:
+def test_tasks_get_secrets_as_variables_and_fail_on_missing_ones(
+    node: Node, tmp_path: Path
+) -> None:
     source = """
         with DAG("stage"):
             BashOperator(task_id=os.environ["REGION"], bash_command="echo $REGION $ALIAS " + os.getenv("STAGE", "dev"), queue="other")
@@ -182,6 +184,7 @@ def test_tasks_get_secrets_as_variables_and_report_missing_ones(node: Node, tmp_
         settings="env.ALIAS = 'plain'\nqueues.other.env.ALIAS = {secret = 'stage/REGION', mask = false}",
     )
     tutti(node, "push", folder, STAGE="prod")
-    values, warnings = run(node, "stage")
-    assert values == {"eu": "eu eu dev"}
-    assert "main.py reads STAGE" in warnings
+    finished(node, "stage", start(node, "stage"))
+    assert "the step reads STAGE, which only the push had" in errors(node, "stage")
+    tutti(node, "push", folder)
+    assert run(node, "stage")[0] == {"eu": "eu eu dev"}
