@@ -295,9 +295,12 @@ def push(
     plans: Sequence[PushPlan] | None = None,
     expected_version: int | None = None,
     is_local: bool = False,
+    allow_breaking: bool = False,
 ) -> Operation[dict[str, int]]:
     """Returns the version of each workflow."""
     preconditions = _preconditions(exported, plans, expected_version)
+    if allow_breaking:
+        preconditions = [options | {"allow_breaking": True} for options in preconditions]
     if plans is not None or expected_version is not None:
         # A conflict must be found before the first bundle or subworkflow is stored.
         yield from plan(api, exported, user, preconditions)

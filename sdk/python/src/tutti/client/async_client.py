@@ -241,10 +241,17 @@ class AsyncClient:
         *,
         plans: Sequence[PushPlan] | None = None,
         expected_version: int | None = None,
+        allow_breaking: bool = False,
     ) -> int:
         user = self._connection.settings.user
         operation = _deployments.push(
-            self._api, await self._export(workflow), user, False, plans, expected_version
+            self._api,
+            await self._export(workflow),
+            user,
+            False,
+            plans,
+            expected_version,
+            allow_breaking=allow_breaking,
         )
         return (await self._connection.run(operation))[workflow.id]
 

@@ -76,6 +76,7 @@ class Client:
         *,
         plans: Sequence[PushPlan] | None = None,
         expected_version: int | None = None,
+        allow_breaking: bool = False,
     ) -> int:
         """Deploys a workflow with its code and its subworkflows: it becomes the active version, and its triggers start runs.
 
@@ -86,6 +87,7 @@ class Client:
             workflow: A function with `@tutti.workflow`.
             plans: The result of `plan_push`. Default: the push is not compared with a plan.
             expected_version: The version that must still be the latest, or 0 if the workflow must not exist. Default: any.
+            allow_breaking: Push although a workflow of another owner needs the signal events that change.
 
         Raises:
             DefinitionError: The workflow function cannot be traced.
@@ -95,7 +97,13 @@ class Client:
         """
         user = self._connection.settings.user
         operation = _deployments.push(
-            self._api, self._export(workflow), user, False, plans, expected_version
+            self._api,
+            self._export(workflow),
+            user,
+            False,
+            plans,
+            expected_version,
+            allow_breaking=allow_breaking,
         )
         return self._connection.run(operation)[workflow.id]
 
