@@ -286,6 +286,11 @@ def test_a_setting_without_effect_gets_a_warning(node, keys, message):
     [
         ("jobs: [job: {id: a, type: noop, if: rows >}]", "syntax error"),
         ('schedule: "0 0 30 2 *"\njobs: [job: {id: a, type: noop}]', "no date matches"),
+        ("on_late: {job: {type: noop}}\njobs: [job: {id: a, type: noop}]", "without a deadline"),
+        (
+            "dag: {a: [c]}\njobs: [job: {id: a, type: noop, transition: [b]}, job: {id: b, type: noop}, job: {id: c, type: noop}]",
+            "in one of the two",
+        ),
         ("jobs: [job: {id: a, type: noop, tags: [$owner]}]", "a tag is not evaluated"),
         ("jobs: [job: {id: a, type: noop, if: owner == '$owner'}]", "between quotes"),
         ("jobs: [job: {id: a, type: noop, wait_for: {s: {}}, timeout: 1h}]", "write wait_timeout"),

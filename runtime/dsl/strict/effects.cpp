@@ -73,6 +73,10 @@ public:
     check_conditions();
     check_programs();
     check_limit_keys();
+    check_dag();
+    if (const auto* hook = map_.find("on_late");
+        hook && !owner_.kind && !map_.find("due") && !map_.find("alerting"))
+      reject(*hook, R"(this has no effect without a deadline, such as due: "11:00")");
     if (owner_.kind == model::step_kind::foreach)
       check_loop();
     if (owner_.kind == model::step_kind::step) {
@@ -122,6 +126,27 @@ private:
     for (const auto& source : entries_under(map_, "dag"))
       for (const auto& item : source.value.items)
         check_one(item, "dag");
+  }
+
+  /// The `transition` of a job replaces its entry in `dag`.
+  void check_dag() const {
+    const auto* jobs = map_.find("jobs");
+    const auto* dag = map_.find("dag");
+    if (jobs == nullptr || dag == nullptr || dag->value.entries.empty())
+      return;
+    for (const auto& item : jobs->value.items)
+      for (const auto& job : item.entries) {
+        const auto* id = job.value.find("id");
+        const auto* own = job.value.find("transition");
+        const auto* edges = id && own ? dag->value.find(id->value.text) : nullptr;
+        const auto is_lost = [&](const node& edge) {
+          return std::ranges::count(own->value.items, edge.text, &node::text) == 0;
+        };
+        if (edges && !own->value.items.empty() && std::ranges::any_of(edges->value.items, is_lost))
+          in_.out.add(edges->key.at, path{owner_.where, "dag"},
+                      "this entry has no effect, because the job has its own \"transition\"; "
+                      "list all its successors in one of the two");
+      }
   }
 
   /// Rejects references in `state_expr` and in the options of an interpreter, because no value is
