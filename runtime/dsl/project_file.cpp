@@ -5,6 +5,7 @@
 #include "runtime/dsl/environment_classes.hpp"
 #include "runtime/dsl/project_alerts.hpp"
 #include "runtime/dsl/project_calendars.hpp"
+#include "runtime/dsl/scalar.hpp"
 #include "runtime/dsl/template_reader.hpp"
 #include "runtime/model/projects/project.hpp"
 
@@ -107,10 +108,8 @@ void read_project_key(const entry& item, const path& here, project_file& file, r
   const auto& key = item.key.text;
   if (key == "exclude")
     file.exclude = read_project_patterns(item, here, out);
-  else if (key == "in_place" && (item.value.text == "true" || item.value.text == "false"))
-    file.in_place = item.value.text == "true";
   else if (key == "in_place")
-    out.add(item.at(), here, "expected true or false");
+    file.in_place = member_reader{item, here, out}.boolean().value_or(true);
   else if (key == "alerts")
     file.alerts = read_project_alerts(item, here, out);
   else if (key == "calendars")

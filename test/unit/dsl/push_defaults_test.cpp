@@ -184,6 +184,8 @@ TEST_CASE("a stored version without a default can be written as YAML") {
 
 TEST_CASE("a project file may name edition 2, but no other") {
   CHECK(dsl::read_project_file("project: {name: a, edition: 2}"));
+  CHECK_FALSE(
+    dsl::read_project_file("project: {name: a, edition: 2, in_place: False}").value().in_place);
   for (const std::string value : {"1", "3", "'2'", "[2]", ""}) {
     const auto file = dsl::read_project_file("project:\n  name: a\n  edition: " + value);
     REQUIRE_FALSE(file);
