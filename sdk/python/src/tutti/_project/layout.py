@@ -9,6 +9,7 @@ bundle. Only a rule of .tuttiignore can include those again, and a broad one suc
 
 from __future__ import annotations
 
+import codecs
 import json
 import os
 import pathlib
@@ -102,12 +103,12 @@ class _Rules(NamedTuple):
 def _lines(directory: str, name: str) -> list[str]:
     if not os.path.isfile(path := os.path.join(directory, name)):
         return []
-    with open(path, encoding="utf-8-sig", errors="replace") as file:
-        text = file.read()
+    data = pathlib.Path(path).read_bytes().removeprefix(codecs.BOM_UTF8)
     # PowerShell writes UTF-16. No rule would match, so the files that it lists would be uploaded.
-    if name == ".tuttiignore" and "\0" in text:
+    if name == ".tuttiignore" and b"\0" in data:
         raise TuttiError(f"cannot read {path}: it is not UTF-8 text; save it as UTF-8")
-    return text.splitlines()
+    # As in Git, rules match the bytes of names, whatever the locale.
+    return [os.fsdecode(line) for line in data.splitlines()]
 
 
 def _with_ignore_files(rules: _Rules, directory: str) -> _Rules:
