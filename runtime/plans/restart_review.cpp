@@ -115,7 +115,8 @@ private:
     return unit{};
   }
 
-  /// The version that a step has pinned, or else the newest one that existed at the time.
+  /// The version that a step has pinned, or else the newest one that existed at the time. Nothing
+  /// if that is unknown, as after a rollback.
   result<std::optional<model::workflow_version>>
   called_version(const workflow_state& child, const model::step& step, time_ms since) const {
     const auto name = literal_step_param(step, "subworkflow_version");
@@ -124,6 +125,9 @@ private:
     if (!current)
       return std::optional<model::workflow_version>{};
     auto version = TUTTI_TRY(views::read_version(from_, child.workflow_id, *current));
+    if (!is_pinned && since != 0 && version && *current == child.active_version
+        && child.activate_time > since && version->metadata.create_time.value_or(0) <= since)
+      return std::optional<model::workflow_version>{};
     for (auto number = *current - 1;
          !is_pinned && version && since != 0 && version->metadata.create_time.value_or(0) > since;
          --number) {

@@ -250,6 +250,10 @@ TEST_CASE("a finished subworkflow runs again if the version that it calls has ot
   w.pass(1);
   w.call_child(word_job("s", "new"), "");
   CHECK(w.rerun({.version = "latest"}) == "last new");
+  w.pass(1);
+  REQUIRE(w.ask(engine::workflow_entity("child"),
+                engine::change_activation{.version = "1", .caller = "ana"}));
+  CHECK(w.rerun({.version = "latest"}) == "last old");
 }
 
 TEST_CASE("a finished step chooses its branch again by a new condition") {

@@ -1,5 +1,6 @@
 #include "runtime/engine/entities/step/subworkflow.hpp"
 
+#include "runtime/engine/definition/nested_approvals.hpp"
 #include "runtime/engine/entities/step/priority.hpp"
 #include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/rows/rows.hpp"
@@ -22,6 +23,7 @@
 #include "runtime/model/projects/project.hpp"
 #include "runtime/model/trial_ids.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace tutti::engine {
@@ -124,6 +126,8 @@ struct earlier_child {
   earlier_attempt attempt; ///< that had the child
   /// A restart since then has set the step back, so that nothing that the child did counts.
   bool outdated = false;
+  /// A restart since then has named a version, even one that did not reach the step.
+  bool is_updated = false;
 };
 
 /// The latest child of an earlier attempt or run.
@@ -152,6 +156,7 @@ result<earlier_child> child_before(const step_memory& mem, const row_reader& rea
     const auto& run = *spec ? **spec : mem.run->spec;
     // A restart of what is incomplete sets nothing back, even if it ends before the step begins.
     out.outdated = out.outdated || !run.partial || (dropped && restarted_step(run) != nullptr);
+    out.is_updated = out.is_updated || run.versions == version_history::changed_now;
     dropped = find_carried(run, id.step_id) == nullptr;
     auto previous = previous_run_id(id, reader);
     if (!previous)
@@ -193,7 +198,10 @@ result<restart_instance> plan_child_restart(const step_memory& mem, const earlie
     return old.error();
   // The child keeps its version unless the restart names one or the step asks for another.
   const auto other_version = version_of(mem.definition(), &*old) != to.version;
-  if (other_version || mem.run->versions() == version_history::changed_now)
+  // An approval has only seen the versions that the naming restart itself has updated.
+  const auto is_updated = before.is_updated
+                          && std::ranges::none_of(mem.run->workflow->workflow.steps, contains_approval);
+  if (other_version || is_updated || mem.run->versions() == version_history::changed_now)
     out.version = restart_version{.name = to.version};
   return out;
 }
