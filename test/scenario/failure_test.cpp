@@ -199,7 +199,7 @@ TEST_CASE("a restart keeps its version unless it names one") {
   CHECK(w.view().at("workflow_version_id") == 2);
 }
 
-TEST_CASE("new steps run in their order, and complete steps behind them are kept") {
+TEST_CASE("new steps run in their order, and so do complete steps behind them") {
   world w;
   w.push(jobs_in_a_row(job_named("a") + job_named("gone")));
   w.start();
@@ -211,28 +211,25 @@ TEST_CASE("new steps run in their order, and complete steps behind them are kept
   w.restart();
   CHECK_FALSE(w.has_job("last"));
   w.done("first");
+  w.done("a");
   w.done("last");
   CHECK(w.run() == "SUCCEEDED");
-  CHECK(w.aggregate() == "first 3 SUCCEEDED, a 1 SUCCEEDED, last 3 SUCCEEDED");
+  CHECK(w.aggregate() == "first 3 SUCCEEDED, a 3 SUCCEEDED, last 3 SUCCEEDED");
 }
 
 TEST_CASE("a new transition from a kept step is evaluated with the outputs of that step") {
-  world w;
-  w.push(one_job());
-  w.start();
-  w.done("a", {}, R"({"n": 7})");
-  const auto push_with = [&](const std::string& condition) {
-    w.push("\n    jobs: [" + job_named("a", "transition: [IF " + condition + " THEN b]")
+  for (const std::string name : {"typo", "n"}) {
+    world w;
+    w.push(one_job());
+    w.start();
+    w.done("a", {}, R"({"n": 7})");
+    w.push("\n    jobs: [" + job_named("a", "transition: [IF " + name + " > 9 THEN b]")
            + job_named("b") + "]");
-  };
-  push_with("typo > 9");
-  restart_in_version(w);
-  CHECK(w.run() == "FAILED");
-  CHECK(w.tells("from [a] to [b] cannot be evaluated"));
-  push_with("n > 9");
-  restart_in_version(w);
-  CHECK(w.attempts("b") == "#1 UNSATISFIED");
-  CHECK(w.run() == "SUCCEEDED");
+    restart_in_version(w);
+    CHECK(w.run() == (name == "n" ? "SUCCEEDED" : "FAILED"));
+    CHECK((name == "n" ? w.attempts("b") == "#1 UNSATISFIED"
+                       : w.tells("from [a] to [b] cannot be evaluated")));
+  }
 }
 
 TEST_CASE("a new version renews changed params and those made of them, and keeps given ones") {
@@ -255,16 +252,17 @@ TEST_CASE("a new version renews changed params and those made of them, and keeps
   CHECK(w.step_param("a", "lot") == lot);
 }
 
-TEST_CASE("a new version keeps iterations and their steps, unless their loop values differ") {
+TEST_CASE(
+  "a new version keeps the unchanged steps of iterations, unless their loop values differ") {
   world w;
   w.push(jobs_in_a_row(loop_over("1, 2, 3", "job: {id: p, type: noop}, " + job_named("s"))));
   w.start();
   end_iterations_as(w, "++-");
   w.push(jobs_in_a_row(loop_over("1, 20, 3", "job: {id: p, type: noop}, " + job_named("t"))));
   restart_in_version(w);
-  for (auto i : {2, 3})
+  for (auto i : {1, 2, 3})
     w.done("t", w.iteration("f", i));
-  CHECK(w.run(w.iteration("f", 1)) == "NC");
+  CHECK(w.steps(w.iteration("f", 1)) == "t#1 SUCCEEDED");
   CHECK(w.attempts("p", w.iteration("f", 2)) == "#1 SUCCEEDED");
   CHECK(w.steps(w.iteration("f", 3)) == "t#1 SUCCEEDED");
   CHECK(w.run() == "SUCCEEDED");

@@ -40,7 +40,7 @@ run_at child(std::int64_t instance = 1) {
 /// Its jobs `a` and `b` see a path that is derived from `x`.
 void push_child(world& w) {
   w.push(sequence(shell("a", "params: {seen: $path}") + shell("b", "params: {seen: $path}"),
-                  "params: {x: none, path: /data/$x}\n    run_strategy: parallel"),
+                  "params: {x: none, tag: none, path: /data/$x}\n    run_strategy: parallel"),
          {.workflow = "child"});
 }
 

@@ -70,7 +70,7 @@ TEST_CASE("asking again repeats no complete step, even after a rejection in betw
   w.approve();
   w.done("pay");
   w.kill_step("mail");
-  REQUIRE(w.restart(as_retry, {}, other_amount) == "CREATED");
+  REQUIRE(w.restart_keeping("pay", other_amount) == "CREATED");
   for (auto rejections = 0; rejections < 2; ++rejections) {
     w.reject();
     CHECK(w.steps() == "mail NC, ok#1 FATALLY_FAILED");
@@ -186,7 +186,7 @@ TEST_CASE("no kept output of other params reaches a step after the approval") {
     if (is_upstream)
       w.approve();
     w.kill_step("pay");
-    CHECK(w.restart(as_retry, {}, other_amount) == "400");
+    CHECK(w.restart_keeping("calc", other_amount) == "400");
     w.push(definition + "\ndescription: fixed");
     REQUIRE(w.restart_in("latest") == "CREATED");
     CHECK(w.shown("upstream").find(R"("outputs":{"total":100})") != std::string::npos);
@@ -205,8 +205,9 @@ TEST_CASE("no approved step follows a step that has used other params, whatever 
     w.begin(bound_chain(jobs));
     w.done("prepare");
     w.stop();
-    CHECK(w.restart(as_retry, {}, other_amount) == "400");
-    CHECK(w.restart(as_retry, {}, R"({"note": {"value": "x", "type": "STRING"}})") == "CREATED");
+    CHECK(w.restart_keeping("prepare", other_amount) == "400");
+    CHECK(w.restart_keeping("prepare", R"({"note": {"value": "x", "type": "STRING"}})")
+          == "CREATED");
   }
   binding_world w;
   w.begin(bound_chain(bound_loop(bound_gate() + prepare) + pay));
@@ -228,7 +229,7 @@ TEST_CASE("a branch that other params or conditions chose does not continue") {
   w.approve();
   w.done("prepare");
   w.kill_step("pay");
-  CHECK(w.restart(as_retry, {}, other_amount) == "400");
+  CHECK(w.restart_keeping("prepare", other_amount) == "400");
   w.push(with_limit("50"));
   CHECK(w.restart_in("latest") == "400");
   w.push(with_limit("500") + "\ndescription: fixed");
@@ -289,7 +290,7 @@ TEST_CASE("a branch that the earlier answer chose does not continue under a new 
   w.approve();
   w.done("prepare");
   w.kill_step("pay");
-  CHECK(w.restart(as_retry, {}, R"({"amount": {"value": 5, "type": "LONG"}})") == "400");
+  CHECK(w.restart_keeping("prepare", R"({"amount": {"value": 5, "type": "LONG"}})") == "400");
   CHECK(w.restart_step("prepare") == "400");
   CHECK(w.restart() == "CREATED");
 }
@@ -307,6 +308,7 @@ TEST_CASE("no action on the step that chose an approval leads around a rejection
   CHECK(w.restart_step("small") == "400");
   CHECK(w.restart_step("ok", {}, as_retry, other_amount) == "400");
   REQUIRE(w.restart(as_retry, {}, other_amount) == "CREATED");
+  w.done("risk", {}, R"({"score": 99})");
   CHECK(w.asks() == "Pay 999");
 }
 
@@ -315,7 +317,7 @@ TEST_CASE("the decision that no approval is needed is not kept for other values"
   w.begin(bound_fork());
   w.done("risk", {}, R"({"score": 1})");
   w.kill_step("small");
-  CHECK(w.restart(as_retry, {}, other_amount) == "400");
+  CHECK(w.restart_keeping("risk", other_amount) == "400");
   CHECK(w.restart_step("small", {}, as_retry, other_amount) == "400");
   CHECK(w.restart_step("big") == "400");
   REQUIRE(w.restart() == "CREATED");
@@ -446,10 +448,11 @@ TEST_CASE("an approval in a subworkflow asks again for other params or upstream 
   w.kill_step("pay", w.child());
   REQUIRE(w.restart_step("build") == "CREATED");
   w.done("build");
-  CHECK(w.tells("a step upstream of its subworkflow has run again", w.child()));
+  CHECK(w.asks(w.child()) == "Pay 100");
   w.approve(w.child());
   w.kill_step("pay", w.child());
   REQUIRE(w.restart(as_retry, {}, other_amount) == "CREATED");
+  w.done("build");
   CHECK(w.asks(w.child()) == "Pay 999");
 }
 

@@ -71,7 +71,7 @@ TEST_CASE("a step after a loop needs new answers in all iterations, which keep t
   }
   w.kill_step("close");
   CHECK(w.restart(as_retry, items[0], other_amount) == "400");
-  REQUIRE(w.restart(as_retry, {}, other_amount) == "CREATED");
+  REQUIRE(w.restart_keeping("pay", other_amount) == "CREATED");
   for (const auto& item : items) {
     CHECK_FALSE(w.has_job("close"));
     CHECK(w.asks(item) == "Pay 999");

@@ -22,7 +22,7 @@ inline std::string bound_shell(const std::string& id, const std::string& keys = 
          + "}, " + keys + "}, ";
 }
 
-/// Its result can be kept for another amount.
+/// It names no param, so a user may keep its result for another amount.
 inline std::string bound_plain(const std::string& id, const std::string& keys = {}) {
   return "job: {id: " + id + ", type: shell, command: work, " + keys + "}, ";
 }
@@ -98,6 +98,13 @@ public:
   std::string restart_in(const std::string& version) {
     engine::restart_instance order;
     order.version = engine::restart_version{.name = version};
+    return said(restart_with(order));
+  }
+
+  std::string restart_keeping(const std::string& step, const std::string& run_params) {
+    engine::restart_instance order;
+    order.run_params = model::parse_json<model::param_map>(run_params).value();
+    order.review.kept_steps = {step};
     return said(restart_with(order));
   }
 

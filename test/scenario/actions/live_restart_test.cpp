@@ -67,7 +67,7 @@ struct clearing_model {
     std::string status = "NOT_CREATED";
     bool is_marked = false;
     int starts = 0;
-    int version = 0;
+    int version = 1; ///< of its command
   };
 
   std::vector<task> tasks;
@@ -97,7 +97,6 @@ struct clearing_model {
                                                      [&](auto at) -> bool { return failed[at]; });
       if (one.status == "NOT_CREATED" && is_reached && !is_blocked) {
         one.status = std::exchange(one.is_marked, false) ? "SKIPPED" : "STARTING";
-        one.version = version;
         ++one.starts;
       }
       failed.push_back(is_blocked || one.status == "FATALLY_FAILED");
@@ -119,7 +118,7 @@ void push_model(world& w, const clearing_model& reference) {
       if (std::ranges::count(reference.tasks[child].parents, at) > 0)
         children += (children.empty() ? "" : ", ") + task_name(child);
     jobs += fmt::format("\n      - job: {{id: t{}, type: shell, command: v{}, transition: [{}]}}",
-                        at, reference.version, children);
+                        at, reference.tasks[at].version, children);
     more.retry[task_name(at)] = R"({"error_retry_limit": 0})";
     if (reference.tasks[at].is_all_done)
       more.rules[task_name(at)] = model::trigger_rule::all_done;
@@ -145,7 +144,7 @@ void compare_with_model(const world& w, const clearing_model& reference) {
 void clear_in_both(world& w, clearing_model& reference, std::size_t at, std::uint64_t choice) {
   live_request request{.step = task_name(at), .skips = choice == 0};
   if (choice == 1 && reference.version < 5) {
-    ++reference.version;
+    reference.tasks[at].version = ++reference.version;
     push_model(w, reference);
     request.version = "active";
   }
@@ -263,6 +262,17 @@ TEST_CASE("live restart: a skip removes the outputs, and its plan names the read
   CHECK(w.attempts("b") == "#1 SUCCEEDED, #2 INTERNALLY_FAILED");
 }
 
+TEST_CASE("live restart: a running step of another branch is reset if the version edits it") {
+  world w;
+  w.push(chain_and_branch);
+  w.start();
+  w.push("jobs: [job: {id: other, type: shell, command: fixed}, "
+         "job: {id: a, type: shell, command: fixed}]");
+  REQUIRE(apply_live(w, {"a", false, "active"}) == "ok");
+  CHECK(w.attempts("other") == "#1 STOPPED, #2 STARTING");
+  CHECK(w.step_param("other", "command") == R"("fixed")");
+}
+
 TEST_CASE("live restart: other branches keep their version, also for retries") {
   world w;
   w.push(chain_and_branch);
@@ -270,14 +280,13 @@ TEST_CASE("live restart: other branches keep their version, also for retries") {
   w.push(R"(
     jobs:
       - job: {id: added, type: noop}
-      - job: {id: other, type: shell, command: fixed, transition: [added]}
+      - job: {id: other, type: shell, command: work, transition: [added]}
       - job: {id: a, type: shell, command: fixed})");
   REQUIRE(apply_live(w, {"a", false, "active"}) == "ok");
   CHECK(w.step_param("a", "command") == R"("fixed")");
   w.user_error("other");
   w.pass(600);
   CHECK(w.attempts("other") == "#1 USER_FAILED, #2 STARTING");
-  CHECK(w.step_param("other", "command") == R"("work")");
   CHECK(w.step_view("other").at("workflow_version_id") == 1);
   w.done("other");
   CHECK(w.attempts("added") == "#1 SUCCEEDED");

@@ -112,8 +112,10 @@ TEST_CASE("other params, a repeated upstream step and a new beginning discard a 
     CHECK(w.totals() == blob_totals{});
   };
   save_and_fail('1');
-  w.restart(run_policy::restart_from_incomplete, {},
-            R"({"rate": {"type": "STRING", "value": "high"}})");
+  restart_instance order;
+  order.run_params.set("rate", model::make_param(model::value{std::string{"high"}}));
+  order.review.kept_steps = {"data"};
+  REQUIRE(w.restart_with(order));
   check_discarded("are different");
   save_and_fail('2');
   w.restart_step("data");
