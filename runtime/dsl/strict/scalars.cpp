@@ -49,7 +49,10 @@ struct scalar_uses {
         loop_variables.emplace(*name, name_in_key(key.text));
       else if (name && (map_key == "params" || map_key == "args" || map_key == "vars"))
         passed.insert(*name);
-      collect(value, key.text);
+      // A script gets its params as strings.
+      const auto is_for_script = key.text == "params"
+                                 && (map.find("script") || map.find("command"));
+      collect(value, is_for_script ? word{"env"} : word{key.text});
     }
     const auto is_query = map_key == "query";
     if (is_query || holds_expression(map_key))
