@@ -267,7 +267,7 @@ def test_a_pull_request_learns_of_a_shorter_retention_and_a_rollback_keeps_the_l
     branch = Project(
         node, "sales", User(node, "pr", "edit project:sales@pr-*", "view project:sales").headers
     )
-    main.deploy({"a": flow("a")})
+    main.deploy({"a": flow("a", "retention: {max_age: 90d}")})
     shorter = {"a": flow("a", "retention: {max_age: 30d}")}
     for options in ({"environment": "pr-1"}, {"dry_run": True}):
         assert "requires admin" in str(branch.deploy(shorter, **options)["changes"])
@@ -284,7 +284,7 @@ def test_a_pull_request_learns_of_a_shorter_retention_and_a_rollback_keeps_the_l
     )
     main.deploy({"a": flow("a", "retention: {max_age: 365d}")})
     assert "longer retention" in str(main.act("rollback")["changes"])
-    main.deploy({"a": flow("a", "n: 1")})
+    main.deploy({"a": flow("a", "retention: {max_age: 90d}\n  description: changed")})
     assert main.version("a")["properties_snapshot"]["retention"] == {"max_age": "365d"}
 
 
