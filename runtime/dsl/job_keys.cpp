@@ -206,6 +206,15 @@ private:
         pod.key.text += "<pmap>";
       return params_.add(pod, where_);
     }
+    // A map of strings would take the key `!url` for a name.
+    if (in_.strict && built_in == step_type::http && key == "http"
+        && std::ranges::any_of(item.value.entries, [](const entry& setting) {
+             return setting.key.text.starts_with('!');
+           })) {
+      auto request = item;
+      request.key.text += "<pmap>";
+      return params_.add(request, where_);
+    }
     if (built_in != step_type::shell || key != "env")
       return params_.add(item, where_);
     auto texts = item;

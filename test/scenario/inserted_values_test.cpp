@@ -85,10 +85,8 @@ TEST_CASE("a value that the workflow has encoded is not encoded again") {
 }
 
 TEST_CASE("an expression cannot cut off a URL") {
-  const maestro_format format;
   world w;
-  w.push(R"(v: x
-jobs: [job: {id: a, type: http, http<pmap>: {'!url': "'http://h/teams/' + v + '/cache'"}}])");
+  w.push(http_job(R"('!url': "'http://h/teams/' + v + '/cache'")"));
   start_with_value(w, "C#");
   CHECK(w.calls.empty());
   CHECK(w.step_tells("a", "the computed URL contains #"));
