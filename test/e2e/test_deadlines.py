@@ -160,7 +160,7 @@ def test_a_run_that_no_signal_has_started_is_reported_without_creating_an_instan
 def test_a_queued_run_is_reported_once(node, receiver):
     url, alerts = receiver
     keys = {"schedule": NEVER, "on_late": {"webhook": url}}
-    push(node, "queued", NOOP, **keys)
+    push(node, "queued", NOOP)
     node.tutti("workflow", "pause", "queued")
     instance = push_with_deadline(
         node,
@@ -183,7 +183,7 @@ def test_a_queued_run_is_reported_once(node, receiver):
 def test_a_queue_gets_one_alert_for_each_deadline(node, receiver):
     url, alerts = receiver
     keys = {"schedule": NEVER, "on_late": {"webhook": url}}
-    push(node, "backlog", NOOP, **keys)
+    push(node, "backlog", NOOP)
     node.tutti("workflow", "pause", "backlog")
 
     def reported():

@@ -146,7 +146,7 @@ def test_the_hook_of_a_run_that_cannot_start_gets_no_invalid_value(node, olga, b
     assert node.tutti("logs", "s.hooked", 1, "hook", "-o", "text").stdout == "got=\n"
 
 
-def test_without_a_login_the_command_line_checks_validators_and_the_plain_route_does_not(
+def test_without_a_login_the_plain_route_skips_only_the_validators_of_maestros_format(
     start_node,
 ):
     free = start_node()
@@ -164,7 +164,11 @@ def test_without_a_login_the_command_line_checks_validators_and_the_plain_route_
         "violates its validator"
         in free.tutti("restart", "w", 1, "--from-beginning", "-p", "n=1", code=4).stderr
     )
-    free.ok("POST", start_path("w"), MANUAL | {"run_params": {"n": {"type": "LONG", "value": 1}}})
+    request = MANUAL | {"run_params": {"n": {"type": "LONG", "value": 1}}}
+    assert free.call("POST", start_path("w"), request).status == 400
+    with maestro_format():
+        free.push(text)
+    free.ok("POST", start_path("w"), request)
 
 
 def test_a_parent_does_not_let_run_choose_the_host_of_its_child(node, olga, bob):

@@ -394,7 +394,11 @@ def test_a_whole_reference_keeps_its_type(node):
     node.file("!show.py", "shown/.tuttiignore")
     node.file("import json\ndef main(**args): print(json.dumps(args))", "shown/show.py")
     name = "typed"
-    push(node, document("workflow", f"{name}_child", "job: {id: a, type: noop}"))
+    reads = ", ".join(f"got_{key}: ${key}" for key in expected)
+    push(
+        node,
+        document("workflow", f"{name}_child", f"job: {{id: a, type: noop, params: {{{reads}}}}}"),
+    )
     push(
         node,
         document(

@@ -84,7 +84,8 @@ public:
       return check_workflow(index);
     if (object.kind == kind::job_template)
       return check_template(index);
-    if (is_retired && object.kind == kind::source)
+    // An environment also retires its sources when its triggers are turned off.
+    if (is_retired && object.kind == kind::source && draft_.target.environment.empty())
       return report_consumers(
         index, engine::views::consumers_of_retired_source(object.name, planned_signals(index)));
     if (is_retired && object.kind == kind::connection)

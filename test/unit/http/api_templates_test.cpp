@@ -70,7 +70,7 @@ TEST_CASE("a job template may be YAML, and jobs in YAML may name it") {
   auto workflow = [](const std::string& version) {
     return "workflow:\n  id: w\n  owner: t\n  jobs:\n    - job: {id: a, type: hello, "
            "type_version: "
-           + version + "}\n";
+           + version + ", sub_type_version: " + version + "}\n";
   };
   auto push = [&](const std::string& text) {
     return api.send("POST", "/api/v3/workflows/yaml", text, "application/yaml");
