@@ -186,7 +186,7 @@ def test_a_damaged_archive_is_rejected_or_gives_the_original_content(node, seed)
     chance = random.Random(seed)
     code = bytearray(archive({"data": "content " * 20}))
     code[chance.randrange(len(code))] ^= 1 << chance.randrange(8)
-    run = run_bundle(node, bytes(code), "cat -- * .[!.]* 2> /dev/null; true")
+    run = run_bundle(node, bytes(code), "cat -- * .[!.]* 2> /dev/null || true")
     assert (
         run.log() == "content " * 20
         if run.wait() == "SUCCEEDED"
@@ -322,7 +322,7 @@ def test_owners_share_only_the_files_that_their_own_builds_produce(start_node, i
     code = archive({"pylock.toml": index.lock})
     script = """set -e; cd $VIRTUAL_ENV/lib/*/site-packages
         if chmod 666 greeting.py || echo changed >> greeting.py; then exit 1; fi
-        python3 -v -c 'import greeting' 2>&1 | grep -q 'code object from .*greeting.*pyc'
+        python3 -v -c 'import greeting' 2>&1 | grep 'code object from .*greeting.*pyc' > /dev/null
         stat -c %u:%i greeting.py __pycache__/greeting.*; cat $VIRTUAL_ENV/builder"""
     runs = [run_bundle(node, code, script, owner) for owner in ("ana", "bob")]
     index.released.set()

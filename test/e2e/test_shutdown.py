@@ -167,7 +167,7 @@ def test_a_sandbox_may_be_stopped_without_its_supervisor(sandboxed, jobs, kind):
 
 def test_a_step_that_signals_process_1_of_its_sandbox_succeeds(sandboxed):
     name = f"w{next(NUMBERS)}"
-    sandboxed.push(definition(name, [job("kill -TERM 1; sleep 0.2")]))
+    sandboxed.push(definition(name, [job("kill -TERM 1 || true; sleep 0.2")]))
     assert "SUCCEEDED" in sandboxed.tutti("run", name).stdout
 
 

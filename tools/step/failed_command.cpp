@@ -25,6 +25,17 @@ std::string without_script_path(std::string_view log, const std::string& script_
   return out.append(log);
 }
 
+/// Bash puts the line of the default shell's own `kill` or `wait` before their errors.
+std::string without_wrapper_place(std::string log) {
+  constexpr std::string_view place = "environment: line ";
+  const auto start = log.rfind(place);
+  if (start == std::string::npos || (start > 0 && log[start - 1] != '\n'))
+    return log;
+  if (const auto end = log.find(": ", start + place.size()); end != std::string::npos)
+    log.erase(start, end + 2 - start);
+  return log;
+}
+
 /// Adds the remedy to a shell's message such as `line 3: name: unbound variable`.
 std::string with_variable_remedy(std::string line) {
   const auto end = line.rfind(": ");
@@ -36,12 +47,14 @@ std::string with_variable_remedy(std::string line) {
          + ":-} if it is optional, or \"set +u\" before a sourced file that reads it";
 }
 
-/// Shortens the command. The advice to tolerate its failure stays only if it has printed no error.
+/// Shortens the command. The advice to tolerate its failure stays only if it has printed no error,
+/// or if its reader has stopped early.
 std::string printable_note(std::string_view note, const std::string& cause) {
   constexpr std::size_t command_characters_max = 120;
   const auto remedy = std::min(note.rfind("; if that is no error"), note.size());
   const auto kind = classify_line(cause).kind;
-  const auto is_silent = kind == line_kind::noise || kind == line_kind::plain;
+  const auto is_silent = kind == line_kind::noise || kind == line_kind::plain
+                         || cause.find("Broken pipe") != std::string::npos;
   return printable_line(note.substr(0, remedy), command_characters_max)
          + (is_silent ? printable_line(note.substr(remedy), command_characters_max) : "");
 }
@@ -65,11 +78,10 @@ failed_command read_failed_command(std::string_view error_log, int exit_code,
     start = earlier;
   }
   const auto rest = error_log.substr(start + prefix.size());
-  const auto output = error_log.substr(0, start);
+  const auto output = without_wrapper_place(std::string{error_log.substr(0, start)});
   const auto cause = with_variable_remedy(last_line_of(output));
   const auto note = printable_note(rest.substr(0, rest.find('\n')), cause);
-  return {.message = cause.empty() ? note : cause + " (" + note + ")",
-          .output = std::string{output}};
+  return {.message = cause.empty() ? note : cause + " (" + note + ")", .output = output};
 }
 
 } // namespace tutti::step

@@ -24,7 +24,7 @@ TEST_CASE("a job template is stored by type and version, and read back") {
         == R"({"metadata":{"owner":"tester","version_author":"tester","status":"alpha",)"
            R"("support":"s","create_time":1700000000000,"team":7},"definition":{"job_type":)"
            R"("hello","step_type":"Shell","version":"default","params":{"script":{"value":"x",)"
-           R"("type":"STRING"}}}})");
+           R"("type":"STRING","fail_fast":true}}}})");
   CHECK(api.get(base + "/hello").body == made.body);
   CHECK(api.get(base).body == "[" + made.body + "]");
   CHECK(api.get(base + "?version=v2").body == "[]");
