@@ -350,6 +350,18 @@ struct builder {
       too_long.push_back(name);
   }
 
+  void use_default_shell() {
+    use_strict_shell(job, is_command_string);
+    const auto& declared = mem.run->workflow->workflow.params;
+    if (!mem.definition().runs_on || !declared)
+      return;
+    // A hook must be able to report a run that has failed before its params had values.
+    for (const auto& param : *declared)
+      if (const auto& name = param.first;
+          is_env_name(name) && !job.env.contains(name) && !result_of(mem.run->params(), name))
+        job.env.set(name, "");
+  }
+
   /// No param or `env` can set these variables: a job would attach to, or cancel, other work.
   void external_id() {
     job.env.erase("TUTTI_CANCEL");
@@ -428,7 +440,7 @@ result<launch_job> make_job(const step_memory& mem, const engine_options& option
         !ok)
       return b.bad(ok.error().message);
   if (mem.definition().type == model::step_type::shell && has_fail_fast_code(mem))
-    use_strict_shell(b.job, b.is_command_string);
+    b.use_default_shell();
   b.external_id();
   set_call_variables(b.job.env, mem.state.call);
   set_driver_variables(b.job.env, mem);
