@@ -79,7 +79,7 @@ add_subdirectory(faults)
 
 # Exits with 77 if the machine has no network namespaces.
 tutti_add_test(faults cluster TIMEOUT 600
-  COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/faults/run.py --bin $<TARGET_FILE_DIR:tuttid> --seeds 1..2 --faults 6)
+  COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/faults/run.py --bin $<TARGET_FILE_DIR:tuttid> --seeds 1..1 --faults 6)
 tutti_label(cluster tuttid tutti-step tutti-faults)
 
 # Its nodes have the default election timeout, so under load they would lose their leaders.

@@ -541,6 +541,7 @@ def test_an_old_file_with_another_column_does_not_overwrite_newer_rows(copy, req
 
 @pytest.mark.parametrize("is_cumulative", [True, False])
 @pytest.mark.parametrize("seed", range(3))
+@pytest.mark.sample(seed=[0])
 def test_an_append_copies_each_row_once_while_the_clock_passes_future_rows(
     copy, request, tmp_path, monkeypatch, seed, is_cumulative
 ):

@@ -297,6 +297,7 @@ def random_text(generator):
 
 
 @pytest.mark.parametrize("seed", range(30))
+@pytest.mark.sample(seed=range(10))
 def test_any_dialect_of_csv_gives_the_same_rows(copy, monkeypatch, seed):
     generator = random.Random(seed)
     monkeypatch.setattr(csv_parser, "BATCH_BYTES", generator.choice([16, 200, 1 << 20]))
@@ -336,6 +337,7 @@ def test_any_dialect_of_csv_gives_the_same_rows(copy, monkeypatch, seed):
 
 
 @pytest.mark.parametrize("seed", range(10))
+@pytest.mark.sample(seed=range(3))
 def test_random_damage_gives_rows_or_a_message(copy, seed):
     generator = random.Random(seed)
     for name, original in [

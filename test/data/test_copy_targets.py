@@ -96,6 +96,7 @@ def test_replace_append_and_merge(copy, place, kind):
 
 @pytest.mark.parametrize("seed", range(2))
 @pytest.mark.parametrize("kind", [kind for kind in KINDS if kind != "sqlite+pysqlite"])
+@pytest.mark.sample(seed=[0])
 def test_random_values_survive_a_round_trip(copy, place, kind, seed):
     generator = random.Random(seed)
     pieces = [

@@ -465,6 +465,7 @@ def test_new_columns_of_a_file(copy, name):
 
 
 @pytest.mark.parametrize("seed", range(12))
+@pytest.mark.sample(seed=range(4))
 def test_exact_csv_round_trips(copy, monkeypatch, seed):
     generator = random.Random(seed)
     monkeypatch.setattr(csv_parser, "BATCH_BYTES", generator.choice([16, 1 << 20]))
@@ -503,6 +504,7 @@ def test_exact_csv_round_trips(copy, monkeypatch, seed):
 
 
 @pytest.mark.parametrize("seed", range(12))
+@pytest.mark.sample(seed=range(4))
 def test_quotes_and_escapes_as_the_csv_module_writes_them(copy, monkeypatch, seed):
     generator = random.Random(seed)
     monkeypatch.setattr(csv_parser, "BATCH_BYTES", generator.choice([16, 1 << 20]))

@@ -159,6 +159,7 @@ def test_a_project_gets_its_packages_in_place_but_not_if_it_is_installed_on_the_
     assert "tutti_warnings" not in outcome.outputs
 
 
+@pytest.mark.nightly
 def test_a_failure_names_the_model_and_its_error(project, tmp_path):
     (project / "models/broken.sql").write_text("select missing_column from {{ ref('orders') }}")
     (project / "models/after.sql").write_text("select * from {{ ref('broken') }}")
@@ -177,6 +178,7 @@ def test_a_failure_names_the_model_and_its_error(project, tmp_path):
     assert not (project / "target").exists()
 
 
+@pytest.mark.nightly
 def test_a_stop_cancels_the_query_in_postgresql(project, postgres, tmp_path):
     def sleeping():
         return (

@@ -73,6 +73,7 @@ def program_that_keeps_its_manifest(directory):
     return str(program)
 
 
+@pytest.mark.nightly
 def test_a_project_with_its_own_profile_has_dbts_graph_and_joins_its_loaders(node, tmp_path):
     if not DBT.exists():
         pytest.skip("dbt is not installed; run tools/dev/setup --tests")
@@ -164,6 +165,7 @@ def generated_manifest(dice, size):
     ("size", "loss"),
     [(20, ""), (60, ""), (3000, ""), (5000, "the descriptions"), (14000, "written tables")],
 )
+@pytest.mark.sample(size=[20, 60, 5000])
 def test_a_partial_or_failed_build_reports_the_parents_of_what_it_has_built(size, loss):
     dice = random.Random(size)
     manifest = generated_manifest(dice, size)

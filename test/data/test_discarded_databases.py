@@ -32,6 +32,7 @@ def warnings_of(run):
 @pytest.mark.parametrize(
     ("is_absolute", "output_files"), [(False, []), (False, ["*.db"]), (True, [])]
 )
+@pytest.mark.sample(kind=["sqlite"])
 def test_a_write_warns_if_its_file_is_lost(node, tmp_path, kind, step, is_absolute, output_files):
     url = f"{kind}:///{tmp_path if is_absolute else '.'}/shop.db"
     run = run_with(

@@ -38,6 +38,7 @@ def api():
         server.shutdown()
 
 
+@pytest.mark.nightly
 def test_each_run_loads_what_has_changed(node, api, tmp_path):
     node.tutti("template", "push", ROOT / "examples/templates/dlt_load.yaml")
     node.tutti("secret", "set", "shop/token", "--file", node.file(api.token, "token"))

@@ -25,6 +25,7 @@ def workflow(notebook, keys=""):
     return f"workflow:\n  id: report\n  owner: ana\n  params: {{day: monday}}\n  jobs:\n    - job: {{{job}}}\n"
 
 
+@pytest.mark.nightly
 def test_a_notebook_is_read_from_and_written_to_s3(notebook_node, minio):
     cell = {
         "cell_type": "code",

@@ -9,6 +9,7 @@ import random
 import sqlite3
 import zoneinfo
 
+import pytest
 from harness import eventually
 
 FIRST_DAY = dt.date(2026, 3, 27)  # Europe changes its clocks on the 29th.
@@ -226,5 +227,6 @@ def test_present_partitions_equal_a_recomputation(node, python_sdk, tmp_path):
     check_stated(node, tmp_path, seed=1, rounds=1)
 
 
+@pytest.mark.nightly
 def test_the_comparison_fails_if_the_partitions_are_guessed(node, tmp_path):
     check_guessed(node, tmp_path, seed=1, rounds=1)

@@ -74,6 +74,7 @@ class Directory:
 
 
 @pytest.mark.parametrize("seed", range(60))
+@pytest.mark.sample(seed=range(15))
 def test_a_directory(seed):
     dice = random.Random(seed)
     directory = Directory(dice)
@@ -119,6 +120,7 @@ def test_a_directory(seed):
 
 
 @pytest.mark.parametrize("seed", range(40))
+@pytest.mark.sample(seed=range(10))
 def test_a_time_window_through_an_upgrade_and_an_overflow(seed, monkeypatch):
     monkeypatch.setattr(files, "SEEN_MAX", 60)
     monkeypatch.setattr(files, "_DEFAULT_LOOKBACK_MS", LOOKBACK_MS)
@@ -172,6 +174,7 @@ def sqlite_table(tmp_path):
 
 
 @pytest.mark.parametrize("seed", range(10))
+@pytest.mark.sample(seed=range(3))
 def test_a_query_with_a_cursor(seed, tmp_path):
     dice, numbers = random.Random(seed), itertools.count()
     database, connection = sqlite_table(tmp_path)
@@ -242,6 +245,7 @@ def test_a_query_with_a_cursor(seed, tmp_path):
 
 
 @pytest.mark.parametrize("seed", range(20))
+@pytest.mark.sample(seed=range(5))
 def test_a_query_without_a_cursor_sends_each_appearance(seed, tmp_path):
     dice = random.Random(seed)
     database, connection = sqlite_table(tmp_path)

@@ -21,6 +21,7 @@ sys.exit(3)
 """
 
 
+@pytest.mark.nightly
 def test_a_failed_driver_in_cluster_mode_fails_the_step(spark, node, tmp_path):
     spark.register(node)
     assert "reached Spark" in node.tutti("connection", "test", "spark").stdout

@@ -144,6 +144,7 @@ def test_keys_and_names_compare_as_declared(db):
 
 @ALL
 @pytest.mark.parametrize("transaction", [True, False])
+@pytest.mark.sample(transaction=[True])
 def test_a_stop_cancels_the_write(db, transaction):
     host = db.blocked(transaction=transaction)
     host.process.terminate()
@@ -206,6 +207,7 @@ def test_a_cancel_run_ends_the_write_of_a_frozen_process(db):
 @MARIADB
 @pytest.mark.parametrize("driver", ["mysql", "sqlalchemy"])
 @pytest.mark.parametrize("before_error", ["select 'deleted';", "select 1; select 2;", ""])
+@pytest.mark.sample(before_error=["select 1; select 2;"])
 def test_a_procedure_that_fails_late_fails_the_step(db, driver, before_error, monkeypatch):
     db.client(INSERT)
     create = f"create or replace procedure move() begin delete from ledger; if 1 then {before_error} do 1; end if"

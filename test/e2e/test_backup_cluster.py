@@ -9,6 +9,7 @@ import threading
 import time
 import uuid
 
+import pytest
 from backup_harness import backup_after, final_status, offline, restore, start
 from blob_harness import MANUAL, definition
 from harness import Node, eventually
@@ -145,6 +146,7 @@ def test_one_survivor_serves_again_and_lists_the_runs_in_progress(
     eventually(lambda: node.get("/instances?workflow=orders")["elements"] == [])
 
 
+@pytest.mark.nightly
 def test_recovery_reconciles_workflows_and_runs_from_shards_of_different_ages(
     start_cluster, start_node, tmp_path
 ):

@@ -169,6 +169,7 @@ def test_the_items_after_the_first_page_have_the_permissions_of_the_author(login
     assert eli.call("GET", path).status == 403
 
 
+@pytest.mark.nightly
 def test_restarts_keep_their_turns_while_each_node_is_killed(tmp_path):
     cluster = Cluster(tmp_path, "--shards", 2)
     try:

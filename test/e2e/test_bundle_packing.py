@@ -328,6 +328,7 @@ def test_a_push_names_what_it_leaves_out_and_how_to_include_it(node, tmp_path):
 
 
 @pytest.mark.parametrize("seed", range(25))
+@pytest.mark.sample(seed=range(8))
 def test_a_bundle_has_the_files_that_git_does_not_ignore(node, tmp_path, seed):
     chance = random.Random(seed)
     paths = {"/".join(["code", *chance.choices(NAMES, k=chance.randint(1, 3))]) for _ in range(40)}

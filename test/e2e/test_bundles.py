@@ -182,6 +182,7 @@ def test_an_archive_that_unpacks_to_too_much_is_rejected(node):
 
 
 @pytest.mark.parametrize("seed", range(8))
+@pytest.mark.sample(seed=range(3))
 def test_a_damaged_archive_is_rejected_or_gives_the_original_content(node, seed):
     chance = random.Random(seed)
     code = bytearray(archive({"data": "content " * 20}))

@@ -5,6 +5,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+import pytest
 from backup_harness import backup_after, offline
 from clock_harness import Clock
 from harness import Cluster, Node, eventually
@@ -28,6 +29,7 @@ def has_instance(node: Node, workflow: str, instance: int) -> bool:
     return bool(node.call("GET", path).status == 200)
 
 
+@pytest.mark.nightly
 def test_a_member_with_a_wrong_clock_leads_fires_and_deletes_nothing(
     start_cluster: Callable[..., Cluster], tmp_path: pathlib.Path
 ) -> None:

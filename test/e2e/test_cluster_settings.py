@@ -237,6 +237,7 @@ def test_a_single_node_follows_its_flags_even_if_its_copy_is_damaged(start_node)
     assert problems(node) == []
 
 
+@pytest.mark.nightly
 def test_members_without_options_keep_history_and_files(start_cluster, tmp_path):
     policy = ("--run-retention", "999d", "--blob-store", tmp_path / "blobs")
     names = [f"old{number}" for number in range(6)]
@@ -403,6 +404,7 @@ def test_a_member_without_default_params_uses_those_of_the_cluster(start_cluster
 
 
 @pytest.mark.parametrize("has_empty_file", [False, True])
+@pytest.mark.sample(has_empty_file=[True])
 def test_default_params_end_everywhere_with_the_last_file(start_cluster, tmp_path, has_empty_file):
     file = tmp_path / "defaults.yaml"
     file.write_text("workflow: {TEAM: {type: STRING, value: data}}")

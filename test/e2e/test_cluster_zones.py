@@ -126,6 +126,7 @@ def test_the_loss_of_a_zone_stops_no_shard(nodes):
         assert len(all_pages(survivor, "/workflows?first=200")) == len(WORKFLOWS)
 
 
+@pytest.mark.nightly
 def test_without_a_quorum_lists_name_the_missing_shards_and_the_status_names_the_nodes(nodes):
     *victims, last_of_group = members(nodes, group=1)
     node = nodes[members(nodes, group=0)[0]]

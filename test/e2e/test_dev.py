@@ -219,6 +219,7 @@ def flow() -> None:
 
 
 @pytest.mark.parametrize("prefix", ["", "shop."])
+@pytest.mark.sample(prefix=["shop."])
 def test_a_file_that_cannot_be_pushed_is_listed_and_concerns_only_its_workflows(
     code, start_dev, prefix
 ):

@@ -197,6 +197,7 @@ def test_a_long_entry_of_a_result_does_not_replace_a_scalar_param(node):
     )
 
 
+@pytest.mark.nightly
 def test_a_loop_continues_after_a_failover_without_a_blob_store(start_cluster):
     cluster = start_cluster()
     items = [item * 4 for item in ITEMS]

@@ -228,6 +228,7 @@ print(ascii(x), repr(os.fsencode(x)), shlex.quote(x), json.dumps(json.dumps(x)),
     not (shutil.which("curl") and shutil.which("bash")), reason=skips.FORCED + "needs curl and bash"
 )
 @pytest.mark.parametrize("seed", range(8))
+@pytest.mark.sample(seed=range(3))
 def test_a_secret_is_masked_as_shells_and_curl_print_it(node, seed):
     middle = "".join(random.Random(seed).choices(string.punctuation + "'\"\\ \täß€😀ab7", k=24))
     value = "Zq8v" + ['$9"pq+Lm/', "it's-a''", middle][min(seed, 2)] + "K2mw"

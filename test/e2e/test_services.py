@@ -77,6 +77,7 @@ def changes(service, count):
     return found, batch["cursor"]
 
 
+@pytest.mark.nightly
 def test_the_example_runs_from_the_installed_library_behind_a_login(example_service, tmp_path):
     node = with_port(tmp_path, "--shards", 2, make_node=LoginNode)
     try:

@@ -116,6 +116,7 @@ def test_events_wait_through_an_outage_and_a_crash(start_node, receiver):
     assert sink_concerns(node) == []
 
 
+@pytest.mark.nightly
 def test_a_new_leader_continues_after_a_node_is_killed_during_a_request(
     shared_node, start_cluster, receiver, tmp_path
 ):

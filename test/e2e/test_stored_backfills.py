@@ -169,6 +169,7 @@ def test_a_backfill_continues_after_a_crash(start_node):
     check_each_day_ran_once(start_node(folder=node.folder), "crash", 31)
 
 
+@pytest.mark.nightly
 def test_a_backfill_continues_under_other_leaders(start_cluster):
     cluster = start_cluster()
     push(cluster[0], "moving", job=WORKER.format(name="moving"))

@@ -229,6 +229,7 @@ def test_a_library_that_reads_the_date_is_imported_again(
 
 @MODES
 @pytest.mark.parametrize("opener", ["open", "pathlib.Path.open"])
+@pytest.mark.sample(opener=["open"])
 def test_a_library_is_imported_again_when_a_file_that_it_has_read_changes(
     server, call, code, opener
 ):
@@ -279,6 +280,7 @@ def test_a_directory_that_a_library_has_tried_to_open_can_change(node, call, cod
 
 @pytest.mark.parametrize("lookup", LOOKUPS)
 @MODES
+@pytest.mark.sample(lookup=LOOKUPS[:1])
 def test_a_library_finds_its_settings_in_the_copy_of_the_project(server, call, code, lookup):
     name = library_that_looks_for(code, "settings", lookup)
     args = {"expression": f"__import__('{name}').VALUE"}
@@ -337,6 +339,7 @@ def test_a_member_reports_the_parents_of_its_executors(start_node, call, tmp_pat
 
 
 @MODES
+@pytest.mark.sample(mode=["sandboxed"])
 def test_a_restarted_node_starts_its_parents_before_their_jobs(server, start_node, call, code):
     (code / "loud.py").write_text("import sys\nprint('imported', file=sys.stderr)")
     node = start_node(*server.options)

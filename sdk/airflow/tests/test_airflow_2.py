@@ -2,6 +2,7 @@
 
 import json
 
+import pytest
 from airflow_harness import HERE, make_folder, milliseconds, results, start, tutti
 from harness import eventually
 
@@ -57,6 +58,7 @@ def test_the_setting_gives_the_values_of_airflow_2(node, tmp_path):
         assert results(node, "old_consumer", number)["report"] == expected["old_consumer"][index]
 
 
+@pytest.mark.nightly
 def test_without_the_setting_the_check_or_the_run_names_each_use(node, tmp_path):
     folder = make_folder(tmp_path, old=OLD_CODE)
     computed, visible = json.loads(tutti(node, "airflow", "check", folder).stdout)["dags"]

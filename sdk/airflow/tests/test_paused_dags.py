@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import pytest
 from airflow_harness import make_folder, tutti
 from harness import Node
 
@@ -13,6 +14,7 @@ for name, schedule in (("paused_daily", "0 0 1 1 *"), ("paused_asset", [Asset("i
 """
 
 
+@pytest.mark.nightly
 def test_a_push_warns_once_and_one_command_turns_them_on(node: Node, tmp_path: Path) -> None:
     warnings = tutti(node, "push", make_folder(tmp_path, paused=DAGS)).stderr
     assert warnings.count("is_paused_upon_creation") == 1

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import sysconfig
 
+import pytest
 from airflow_harness import (
     HEADER,
     load,
@@ -176,6 +177,7 @@ def test_the_check_finds_what_only_the_push_has_and_what_tasks_will_miss(node, t
     assert [name for name in names if name not in " ".join(needs["warnings"])] == []
 
 
+@pytest.mark.nightly
 def test_the_variables_that_tasks_replace_with_a_default_are_named(node, tmp_path):
     folder = make_folder(tmp_path, settings="env.DECLARED = 'b'", defaults=DEFAULTS)
     missing = ["BUCKET", "DRY_RUN", "STAGE", "TOKEN"]
@@ -188,6 +190,7 @@ def test_the_variables_that_tasks_replace_with_a_default_are_named(node, tmp_pat
     assert "not kept" not in checked
 
 
+@pytest.mark.nightly
 def test_files_with_the_same_error_get_one_traceback_and_one_remedy(node, tmp_path):
     same = {name: f"DAG('{name}', schedule_interval=None)" for name in "ab"}
     folder = make_folder(tmp_path, **same, c="DAG('c', concurrency=1)")
@@ -197,6 +200,7 @@ def test_files_with_the_same_error_get_one_traceback_and_one_remedy(node, tmp_pa
         assert re.search(r"line 5 has the same error as \S*a.py: TypeError: .*_interval'", text)
 
 
+@pytest.mark.nightly
 def test_the_check_finds_in_a_mapped_task_what_it_finds_in_a_plain_one(node, tmp_path):
     done = tutti(node, "airflow", "check", make_folder(tmp_path, mapped=MAPPED))
     plain, *mapped = (one["warnings"] for one in json.loads(done.stdout)["dags"])
@@ -204,6 +208,7 @@ def test_the_check_finds_in_a_mapped_task_what_it_finds_in_a_plain_one(node, tmp
     assert mapped == [plain, plain]
 
 
+@pytest.mark.nightly
 def test_the_check_names_missing_dags_and_counts_what_is_pushed(node, tmp_path):
     stored = {"id": "stored", "steps": [{"step": {"id": "a", "type": "NoOp"}}]}
     node.ok("POST", "/workflows", {"properties": {"owner": "ana"}, "workflow": stored})
@@ -245,6 +250,7 @@ def test_a_dag_without_tasks_replaces_only_another_such_dag(node, tmp_path):
     ] == ["old", "new"]
 
 
+@pytest.mark.nightly
 def test_the_events_of_a_pause_are_dropped_only_without_catchup_and_since_airflow_3_4(
     node, tmp_path
 ):
@@ -275,6 +281,7 @@ def test_the_events_of_a_pause_are_dropped_only_without_catchup_and_since_airflo
     assert node.get("/runs?workflow=each")["elements"] == []
 
 
+@pytest.mark.nightly
 def test_a_lock_with_an_unsupported_airflow_is_named(node, tmp_path):
     write(tmp_path, {"pylock.toml": LOCK.format(version="3.1.8")})
     folder = make_folder(tmp_path, locked=dag("locked", "'x'"))
@@ -282,6 +289,7 @@ def test_a_lock_with_an_unsupported_airflow_is_named(node, tmp_path):
         assert "Airflow 3.1.8 from pylock.toml" in tutti(node, *command, folder, code=code).stderr
 
 
+@pytest.mark.nightly
 def test_a_lock_that_a_queue_does_not_use_is_only_a_warning(node, tmp_path):
     write(tmp_path, {"pylock.toml": LOCK.format(version="3.1.8")})
     settings = f"[queues.own]\ninterpreter = '{sys.executable}'"
@@ -290,6 +298,7 @@ def test_a_lock_that_a_queue_does_not_use_is_only_a_warning(node, tmp_path):
     assert "tasks run only in queues" in done.stderr
 
 
+@pytest.mark.nightly
 def test_a_library_that_only_the_lock_lacks_is_a_warning(node, tmp_path):
     """Nodes may have it in PYTHONPATH. A stand-in for uv installs all packages except pytest."""
     lock = LOCK.format(version=f"{environment.tested_version()}.0")
@@ -306,6 +315,7 @@ def test_a_library_that_only_the_lock_lacks_is_a_warning(node, tmp_path):
     assert "error: " in errors.partition("extra.py")[2], "the errors are those of the lock"
 
 
+@pytest.mark.nightly
 def test_the_check_reads_names_that_stand_for_a_string(node, tmp_path):
     report = tutti(node, "airflow", "check", make_folder(tmp_path, constants=CONSTANTS)).stdout
     [warnings] = [one["warnings"] for one in json.loads(report)["dags"]]
@@ -318,6 +328,7 @@ def test_the_check_prefers_the_python_that_a_node_would_choose():
     assert packages._python_requests(">=3.99") == [own, ">=3.99,==3.99.*", ">=3.99"]
 
 
+@pytest.mark.nightly
 def test_a_push_lists_the_removed_dags_of_its_folder(node, tmp_path):
     tutti(node, "push", make_folder(tmp_path / "other", other=dag("other", "'x'")))
     sources = {name: dag(name, "'x'") for name in ("kept", "deleted", "renamed", "stopped")}

@@ -5,6 +5,7 @@ import shutil
 import pytest
 from harness import Node
 from java_harness import REPOSITORY, VERSION, maven
+from markers import pytest_collection_modifyitems, pytest_configure  # noqa: F401
 from yaml_format_fixtures import in_maestro_format, in_strict_format  # noqa: F401
 
 

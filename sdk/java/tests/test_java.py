@@ -187,6 +187,7 @@ def backfill_results(node, workflow_id):
     )
 
 
+@pytest.mark.nightly
 def test_the_four_forms_of_the_backfill_agree(jar, node, tmp_path):
     first, last = "2021-06-20", "2021-06-22"
     maven("examples/java", tmp_path, "package")

@@ -9,6 +9,7 @@ import tempfile
 
 import pytest
 from harness import Node
+from markers import pytest_collection_modifyitems, pytest_configure  # noqa: F401
 from metaflow_harness import AWS_SECRETS, BOB_UID, PYTHON, sandboxing_node
 from minio_harness import Minio
 from role_harness import User

@@ -1,9 +1,11 @@
 """Flows on a node with authentication, whose steps run in sandboxes under other accounts. nightly_production.py has the long cases."""
 
+import pytest
 from metaflow_harness import AWS_SECRETS, BOB_UID, PYTHON, errors_of_run, give_to_bob, s3_variables
 from role_harness import grant
 
 
+@pytest.mark.nightly
 def test_a_flow_for_kubernetes_runs_with_s3(secured, command, datastore, minio, monkeypatch):
     for name, value in (
         s3_variables(minio)

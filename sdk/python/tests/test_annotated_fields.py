@@ -108,6 +108,7 @@ def test_generated_results_in_a_plain_call(project):
 
 
 @pytest.mark.parametrize("dynamic", [False, True])
+@pytest.mark.sample(dynamic=[False])
 def test_generated_constants_and_results_in_a_run(node, project, dynamic):
     seeds = range(30)
     constants = [generate(seed)[1] for seed in seeds]

@@ -206,6 +206,7 @@ def read_rows(path: str) -> str:
     [(False, [], "corrected"), (True, [], "corrected"), (False, ["signal:rows"], "first")],
     ids=["traced", "dynamic", "ignored"],
 )
+@pytest.mark.sample(is_dynamic=[False])
 def test_a_correction_reaches_a_cached_step_after_a_wait(
     node, tmp_path, is_dynamic, ignored, expected
 ):

@@ -37,6 +37,7 @@ def test_killed_iterations_resume_and_agree_with_the_plain_call(node, tmp_path, 
         ("restarted_call", "new"),
     ],
 )
+@pytest.mark.sample(name=["restarted", "restarted_call"])
 def test_a_restart_resumes_only_with_the_same_arguments(node, name, expected):
     run = node.start(getattr(resuming, name), "old")
     for options in ({"params": {"label": "new"}}, {"from_beginning": True}, {}):
@@ -87,6 +88,7 @@ def versioned() -> str:
         (False, "train(3)", "seed * eval('RA' + 'TE')", "draft 6"),
     ],
 )
+@pytest.mark.sample(dynamic=[False], call=["train(3)"])
 def test_a_new_version_keeps_a_checkpoint_unless_the_code_of_its_step_changes(
     node, tmp_path, dynamic, call, state, expected
 ):

@@ -22,6 +22,7 @@ STATEFUL = [
 ]
 
 
+@pytest.mark.nightly
 def test_generated_cleanups_run_like_their_plain_calls(node, tmp_path):
     count = 10
     written = [

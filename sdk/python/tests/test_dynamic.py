@@ -93,6 +93,7 @@ def test_after_waits_for_the_futures_in_a_collection(start, journal):
     assert start("nested_after").result(PATIENCE) and not journal()
 
 
+@pytest.mark.nightly
 def test_a_function_beyond_the_memory_limit_exits_without_its_handlers_and_warns(journal, tmp_path):
     with Node("--driver-memory", "1MB") as node:
         run, pid = node.start(flows.cases, "long_wait", tmp_path), eventually(journal)
@@ -186,6 +187,7 @@ def test_an_ignored_failure_also_fails_the_plain_call():
         ("staging", "drop", "create load drop", "drop"),
     ],
 )
+@pytest.mark.sample(name=["chain", "fan_out", "ignored_future", "staging"])
 def test_a_restart_repeats_what_failed_or_was_undone(
     start, journal, tmp_path, name, broken, first, second
 ):

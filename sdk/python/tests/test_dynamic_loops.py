@@ -36,6 +36,7 @@ def main():
 """
 
 
+@pytest.mark.nightly
 def test_loops_with_options_run_like_the_undecorated_code(node, tmp_path):
     seeds = range(20_100, 20_100 + len(programs.LOOPS))
     problems, counts = compare_programs(
@@ -87,6 +88,7 @@ def main():
 
 
 @pytest.mark.parametrize("seed", [24, 18], ids=["try in a loop", "loop in a try"])
+@pytest.mark.sample(seed=[24])
 def test_both_modes_repeat_the_same_calls_in_a_restart(node, project, tmp_path, seed):
     compare_restarts(node, project, tmp_path / "out", seed)
 

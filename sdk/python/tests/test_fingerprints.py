@@ -156,6 +156,7 @@ def test_a_restart_repeats_exactly_the_work_that_an_edit_has_outdated(
 
 
 @pytest.mark.parametrize("name", ["control_flow.loops", "ordinary.ordered"])
+@pytest.mark.sample(name=["control_flow.loops"])
 def test_every_process_computes_the_same_definition(name):
     code = f"import json, {name.partition('.')[0]}; print(json.dumps({name}.definition()))"
     project = os.path.join(os.path.dirname(__file__), "project")

@@ -25,6 +25,7 @@ def here(project, tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize(("seed", "layout"), list(enumerate(LAYOUTS)))
+@pytest.mark.sample(seed=[0, 2, 4])
 def test_two_runs_equal_those_of_the_undecorated_code(tmp_path, monkeypatch, seed, layout):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("COLOR", "red")
@@ -82,6 +83,7 @@ def main():
 
 
 @BOTH_MODES
+@pytest.mark.sample(dynamic=[False])
 def test_the_cache_follows_the_files_that_a_step_uses(here, project, dynamic):
     source = """
 @tutti.step(cache="1h")
@@ -263,6 +265,7 @@ BY_NAME = "logging.getLogger('etl')"
         (BY_NAME, "set_up(); work()", 0, ["global_changed"]),
     ],
 )
+@pytest.mark.sample(logger=[BY_NAME])
 def test_a_log_file_has_the_records_of_steps_or_the_run_has_a_warning(
     here, project, logger, body, records, reasons
 ):

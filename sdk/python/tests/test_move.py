@@ -48,6 +48,7 @@ def notices(workflow):
         ("library", "import string\nTOKEN = string.Template('$TOKEN').substitute(os.environ)", "."),
     ],
 )
+@pytest.mark.sample(name=["settings"])
 def test_top_level_code_gets_the_variables_of_the_env_file(node, name, top_level, target):
     files = {".env": f"TOKEN={TOKEN}", "conf/base.py": "import os\nTOKEN = os.getenv('TOKEN')"}
     write(name, f"{top_level}\n{READ_TOKEN}", **files)

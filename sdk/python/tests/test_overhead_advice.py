@@ -3,6 +3,7 @@
 import os
 import subprocess
 
+import pytest
 from harness import BIN, PATIENCE
 
 # Top-level code runs in each new process, so it is overhead. All times are CPU times.
@@ -55,5 +56,6 @@ def check_advice(node, tmp_path, reuse: bool, body: str, pays: bool) -> None:
         assert 25 <= function_ms <= 45
 
 
+@pytest.mark.nightly
 def test_a_run_that_was_mostly_overhead_says_so(node, tmp_path) -> None:
     check_advice(node, tmp_path, False, "compute(0.03)", pays=True)

@@ -90,6 +90,7 @@ def run_released(tmp_path_factory):
     [(routes.looping, ()), (routes.copying, (START,)), (routes.spilling, ())],
     ids=str,
 )
+@pytest.mark.sample(workflow=[routes.copying])
 def test_the_exact_form_arrives_on_every_route_and_stays_out_of_values(node, workflow, arguments):
     with node.serving(routes.echo):
         run = node.start(workflow, *arguments)

@@ -89,6 +89,7 @@ def test_thread_pools_have_the_size_of_the_request_in_warm_and_reused_interprete
 
 
 @pytest.mark.parametrize("base", ["threadpoolctl", "tinydep"], ids=["node", "lock"])
+@pytest.mark.sample(base=["tinydep"])
 def test_steps_add_their_own_versions_to_the_packages_of_the_workflow(node, tmp_path, base):
     write(tmp_path, {"flow.py": VERSIONS.format(base=base)})
     if base == "tinydep":

@@ -39,6 +39,7 @@ def warnings_of(run):
 
 
 @pytest.mark.parametrize(("seed", "dynamic"), [(14, False), (34, True)])
+@pytest.mark.sample(seed=[14])
 def test_generated_files(node, project, tmp_path, seed, dynamic):
     compare(node, project, tmp_path, seed, dynamic)
 

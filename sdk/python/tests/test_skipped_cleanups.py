@@ -57,6 +57,7 @@ def test_a_stop_after_the_cleanup_has_no_warning(node, project, tmp_path, dynami
     ],
 )
 @pytest.mark.parametrize("options", [{}, {"dynamic": True}])
+@pytest.mark.sample(options=[{}])
 def test_a_with_block_is_named(node, project, tmp_path, main, options):
     [message] = _warnings_after_stop(node, project(STEPS + main, **options), tmp_path)
     assert "table" in message and "on_exit" in message

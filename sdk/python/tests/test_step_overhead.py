@@ -158,6 +158,7 @@ def test_a_reused_interpreter_decodes_a_frame_once_and_no_change_reaches_the_nex
     assert len(decoded) == 1
 
 
+@pytest.mark.nightly
 def test_the_rehearsal_keeps_the_global_state_and_leaves_no_import_to_a_fit():
     assert subprocess.check_output([sys.executable, "-c", FIT_AFTER_REHEARSAL], text=True) == "[]\n"
 

@@ -6,6 +6,8 @@ import re
 import subprocess
 import sys
 
+import pytest
+
 SOURCE = """\
 from dataclasses import dataclass
 
@@ -74,6 +76,7 @@ def test_mypy(tmp_path):
     } == WRONG_LINES, output
 
 
+@pytest.mark.nightly
 def test_pyright(tmp_path):
     found = json.loads(check(tmp_path, "pyright", "--outputjson", "--pythonpath", sys.executable))[
         "generalDiagnostics"

@@ -38,6 +38,7 @@ def test_generated_values_survive_the_codec(tmp_path):
     assert not changed, f"{len(changed)} values changed, with the seeds {list(changed)}"
 
 
+@pytest.mark.nightly
 def test_generated_values_survive_two_steps(node):
     assert node.start(two_steps, 10_000, SEEDS // 4).result(PATIENCE) == []
 

@@ -115,6 +115,7 @@ def directory(tmp_path, request):
 
 
 @pytest.mark.parametrize("directory", [True, False], indirect=True, ids=["in_place", "copy"])
+@pytest.mark.sample(directory=[True])
 def test_an_edit_of_the_project_imports_only_new_libraries(directory):
     directory.save("import helper, first")
     assert directory.push("aone") == ["first"]
