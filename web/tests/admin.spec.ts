@@ -18,7 +18,7 @@ import { makeToken } from './support/tokens';
 const openTab = (page: Page, name: string) =>
   page.getByRole('navigation', { name: 'Administration' }).getByRole('link', { name }).click();
 
-test('an administrator sets up a team, whose member deploys and sees what the role forbids', async ({
+test('an administrator sets up a team, whose member deploys and sees what the role forbids @nightly', async ({
   page,
 }) => {
   test.slow();

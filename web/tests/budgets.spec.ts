@@ -38,7 +38,7 @@ test('the first load transfers under 300 KB, all of it from the node', async ({ 
   }
 });
 
-test('a million iterations take under 200 MB, one stream, and few small events', async ({
+test('a million iterations take under 200 MB, one stream, and few small events @nightly', async ({
   page,
   node,
 }) => {

@@ -73,7 +73,7 @@ test('a node joins by the command on the page, is drained, and is missed when it
   }
 });
 
-test('an executor joins with a token from the page, empties the queue, and is drained', async ({
+test('an executor joins with a token from the page, empties the queue, and is drained @nightly', async ({
   page,
 }) => {
   const address = await freeAddress();
@@ -120,7 +120,7 @@ test('an executor joins with a token from the page, empties the queue, and is dr
   }
 });
 
-test('the page shows zones, and which nodes to bring back when the quorum is lost', async ({
+test('the page shows zones, and which nodes to bring back when the quorum is lost @nightly', async ({
   page,
 }) => {
   const launch = async (zone: string, ...options: string[]) =>

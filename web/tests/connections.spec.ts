@@ -111,7 +111,9 @@ test('secrets and connections are created, changed and deleted', async ({ page, 
   }
 });
 
-test('controls that the role forbids are disabled and name the missing role', async ({ page }) => {
+test('controls that the role forbids are disabled and name the missing role @nightly', async ({
+  page,
+}) => {
   const node = await Node.launch('--login', 'required', '--shards', '4');
   try {
     node.token = makeToken(node, 'ana', '--admin');

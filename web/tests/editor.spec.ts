@@ -175,7 +175,7 @@ test('the form of a template checks its values, spares other workflows, and star
   });
 });
 
-test('a notebook is scheduled for every morning', async ({ page, node }) => {
+test('a notebook is scheduled for every morning @nightly', async ({ page, node }) => {
   await page.goto('/new');
   await page.getByLabel('Location').selectOption('path');
   await page.getByLabel('Path').fill('/reports/ed sales.ipynb');

@@ -80,7 +80,7 @@ test('the 20 runs of an outage are restarted together, and another failure is ac
   );
 });
 
-test('a selection spans the pages of the run list', async ({ page, node }) => {
+test('a selection spans the pages of the run list @nightly', async ({ page, node }) => {
   await node.push('workflow: {id: piled_up, owner: pages, jobs: [job: {id: a, type: noop}]}');
   await node.call('PUT', '/workflows/piled_up/actions/pause');
   await Promise.all(Array.from({ length: 52 }, () => node.start('piled_up')));

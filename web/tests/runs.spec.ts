@@ -10,7 +10,7 @@ import {
   test,
 } from './support';
 
-test('the runs that an outage failed are restarted together', async ({ page, node }) => {
+test('the runs that an outage failed are restarted together @nightly', async ({ page, node }) => {
   const workflows = ['outage.orders', 'outage.stock'];
   for (const id of workflows) {
     await node.push(`workflow: {id: ${id}, owner: outage, jobs: [job: {id: load, type: shell, retry: {errors: 0},

@@ -142,7 +142,7 @@ test('an empty server gets a sample project, with a timeline, a tree and an envi
   }
 });
 
-test('a large tree polls only the health of its workflows', async ({ page }) => {
+test('a large tree polls only the health of its workflows @nightly', async ({ page }) => {
   const node = await Node.launch('--shards', '2');
   try {
     await Promise.all(Array.from({ length: 201 }, (_, i) => node.push(workflow(`big.w${i}`))));

@@ -71,7 +71,7 @@ test('the keyboard alone leads from home to the cause of a failure and to its re
 test.describe('somebody who knows only the interface', () => {
   test.use({ user: '' });
 
-  test('pushes, schedules, finds why a run failed, mends it and restarts the failures', async ({
+  test('pushes, schedules, finds why a run failed, mends it and restarts the failures @nightly', async ({
     page,
     node,
   }) => {
