@@ -167,10 +167,10 @@ private:
     else if (key.fits == is_signal_map)
       schema = reference("signals");
     else
-      schema = parse_schema(key.schema).as_object();
+      schema = fragment(key.schema).as_object();
     schema["description"] = key.help;
     if (!key.example.empty())
-      schema["examples"].emplace_array().push_back(parse_schema(key.example));
+      schema["examples"].emplace_array().push_back(fragment(key.example));
     return schema;
   }
 
@@ -210,7 +210,7 @@ private:
                && (spec.name != "command" || !spec.type)) {
       schema = reference(spec.name);
     } else if (spec.entries.empty()) {
-      schema = parse_schema(value_schema(spec.type)).as_object();
+      schema = fragment(value_schema(spec.type)).as_object();
     } else {
       std::vector<const param_spec*> entries;
       entries.reserve(spec.entries.size());
@@ -290,7 +290,15 @@ private:
     return {{"anyOf", json_array{std::move(named), std::move(implied)}}};
   }
 
+  /// Most fragments occur many times, and each command that reads YAML builds the schema.
+  boost::json::value fragment(std::string_view yaml) const {
+    if (const auto* known = fragments_.if_contains(yaml))
+      return *known;
+    return fragments_[yaml] = parse_schema(yaml);
+  }
+
   json_object definitions_ = parse_schema(written_definitions).as_object();
+  mutable json_object fragments_;
 };
 
 } // namespace
