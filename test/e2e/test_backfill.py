@@ -10,7 +10,7 @@ from harness import eventually, soon
 
 def push(node, name, keys="", job="type: noop"):
     node.push(
-        f"workflow: {{id: {name}, owner: ana, params: {{region: eu}}, {keys} jobs: [job: {{id: a, {job}}}]}}"
+        f"workflow: {{id: {name}, owner: ana, params: {{region: eu, n: 0}}, {keys} jobs: [job: {{id: a, {job}}}]}}"
     )
 
 

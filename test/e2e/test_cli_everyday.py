@@ -31,12 +31,12 @@ def output(node, *words, code=0):
     return json.loads(node.tutti(*words, "-o", "json", code=code).stdout)
 
 
-def on_terminal(node, *words, typed="", code=0, prefix=()):
+def on_terminal(node, *words, typed="", code=0):
     keyboard, terminal = pty.openpty()
     termios.tcsetwinsize(terminal, (24, 60))
     os.write(keyboard, typed.encode())
     done = subprocess.run(
-        [*prefix, BIN / "tutti", *words],
+        [BIN / "tutti", *words],
         stdin=terminal,
         stdout=terminal,
         stderr=terminal,
@@ -95,18 +95,6 @@ def test_a_workflow_is_rolled_back_disabled_enabled_and_deleted(node):
     )
     node.tutti("workflow", "delete", "life")
     node.tutti("status", "life", code=4)
-
-
-def test_a_script_on_a_terminal_is_not_asked_about_a_new_parameter(node):
-    line = "run scripted --detach -p note=1"
-    node.push(flow("scripted"))
-    shell = ("setsid", "--ctty", "sh", "-c")
-    assert "[y/N]" not in on_terminal(
-        node, *line.split(), typed="n\n", prefix=(*shell, '"$@"; exit $?', "script")
-    )
-    assert "[y/N]" in on_terminal(
-        node, *line.split(), typed="n\n", prefix=(*shell, 'exec "$@"', "typed"), code=2
-    )
 
 
 def test_a_run_for_a_date_has_the_time_of_its_schedule(node):
@@ -178,14 +166,6 @@ def test_a_repeated_start_with_an_id_follows_the_first_run(node):
         for key in ("order-17", "order-17", "order-18")
     ] == [1, 1, 2]
     assert "started nothing" in node.tutti("run", "once", "--id", "order-18", "--detach").stderr
-
-
-def test_a_misspelled_parameter_asks_only_on_a_terminal(node):
-    node.push(flow("careful", "params: {dry_run: false}"))
-    words = "run", "careful", "-d", "-p", "dry-run=true"
-    assert "did you mean 'dry_run'" in on_terminal(node, *words, typed="\n", code=2)
-    assert "started careful/1" in on_terminal(node, *words, typed="y\n")
-    assert output(node, *words)["workflow_instance_id"] == 2
 
 
 def test_lists_select_a_project(node):

@@ -108,10 +108,10 @@ def test_repeated_starts_stops_restarts_and_signals_count_once(service):
         service,
         "once",
         "type: noop, wait_for: {go: {day: 1}}",
+        "text: x, count: 0, share: 0.5, flag: false, days: [0],",
         request_id="order 17",
         params=params | {"days": {"type": "LONG_ARRAY", "value": [1, 2]}},
     )
-    assert len(run.pop("warnings")) == 5  # The workflow declares none of these params.
     assert (
         service.ask("start", workflow_id="once", request_id="order 17")
         == run | {"repeated": True}
@@ -326,7 +326,11 @@ def test_edition_1_is_rejected_with_the_remedy(node, connect):
 def test_only_the_value_of_a_definition_has_references(service):
     params = {"who": {"type": "STRING", "value": "$owner"}, "price": "$$5 for $owner"}
     run = begin(
-        service, "referring", "type: shell, script: exit 1, retry: {errors: 0}", params=params
+        service,
+        "referring",
+        "type: shell, script: exit 1, retry: {errors: 0}",
+        "who: x, price: x,",
+        params=params,
     )
     assert end_of(service, run) == "FAILED"
     expected = {"who": "shop", "price": "$$5 for $owner"}

@@ -24,8 +24,8 @@ text as this page. Output is text on a terminal and JSON elsewhere, so scripts c
 
 ## Terminals
 
-On a terminal, tables fit its width and statuses have the web UI's words. Tutti asks before it deletes a workflow or passes a parameter that the
-workflow does not know. It never asks if a standard stream is redirected or `CI` is set, and in a script only before a deletion.
+On a terminal, tables fit its width and statuses have the web UI's words. Tutti asks before it deletes a workflow.
+It never asks if a standard stream is redirected or `CI` is set.
 
 ## Errors
 
