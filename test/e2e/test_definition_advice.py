@@ -76,7 +76,8 @@ def test_running_a_file_replaces_no_schedule_and_no_workflow_of_another_user(nod
     node.push(document("daily", daily))
     assert started("daily", daily) == "daily"
     assert started("daily", edited) == "daily.trial-ana"
-    node.call("POST", "/workflows/yaml", document("theirs"), {"user": "bob"}).require_success()
+    headers = {"user": "bob", "Content-Type": "application/yaml"}
+    node.call("POST", "/workflows/yaml", document("theirs"), headers).require_success()
     assert started("theirs", edited) == "theirs.trial-ana"
     for name in ("daily", "theirs"):
         assert (

@@ -44,7 +44,9 @@ TRIAL = "orders.trial-ana"
 
 @pytest.fixture(scope="module")
 def orders(node):
-    node.run(ORDERS.replace("VERSION", "old"), "-p", "table=returns", "-p", "RUN_TS=1767268800000")
+    node.deploy_and_run(
+        ORDERS.replace("VERSION", "old"), "-p", "table=returns", "-p", "RUN_TS=1767268800000"
+    )
     return node.file(
         ORDERS.replace("VERSION", "new").replace("LAST_ONLY", "PARALLEL"), "edited.yaml"
     )
