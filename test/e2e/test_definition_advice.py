@@ -59,13 +59,6 @@ def test_a_script_gets_a_param_named_retention(node, tmp_path, name, value, para
     assert properties.get("retention", {}).get("max_age") == max_age
 
 
-def test_a_script_without_set_e_is_accepted_with_a_hint(node):
-    text = document(
-        "lenient", 'jobs: [job: {id: a, type: shell, script: "cp missing copy\\necho loaded"}]'
-    )
-    assert 'if "cp" fails' in node.run(text).stderr
-
-
 def test_running_a_file_replaces_no_schedule_and_no_workflow_of_another_user(node):
     def started(name, keys):
         return json.loads(node.run(document(name, keys)).stdout)["workflow_id"]

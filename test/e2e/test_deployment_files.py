@@ -183,7 +183,7 @@ def test_steps_inherit_the_identity_of_their_pool_and_nothing_else(start_node, m
         "--step-variables",
         pod_environment(rendered, "Deployment")["TUTTI_STEP_VARIABLES"],
     )
-    run = Run(node, job('echo "$AWS_ROLE_ARN,$KUBERNETES_SERVICE_PORT,$OWN,$PRIVATE"'))
+    run = Run(node, job('echo "$AWS_ROLE_ARN,$KUBERNETES_SERVICE_PORT,$OWN,${PRIVATE:-}"'))
     assert run.succeeded().log() == "set,set,set,\n"
 
 
