@@ -117,6 +117,9 @@ class GeneratedProject:
                     "explicit_params": self.dice.random() < 0.5,
                 }
             }
+        unpassed = [name for name in ("schema", "other") if name not in step["params"]]
+        if kind == "template_with_jobs" and unpassed:
+            step["params"] = step["params"] | {"tutti_defaults": unpassed}
         return {"job": step | {"type": getattr(self, kind)(owner)}}
 
     def workflow(self, files, depth):
