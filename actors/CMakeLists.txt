@@ -7,7 +7,7 @@ tutti_library(tutti_link SOURCES ${link_sources} USES tutti_base Boost::headers 
 
 # A library of its own, so that a new version recompiles nothing else.
 file(CONFIGURE OUTPUT version.cpp @ONLY CONTENT [[
-#include "actors/node/version.hpp"
+#include "actors/api/version.hpp"
 
 const char* const tutti::actors::program_version = "@TUTTI_VERSION@";
 ]])

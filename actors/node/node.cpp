@@ -25,7 +25,7 @@
 #include "actors/node/threads/scheduler_policy.hpp"
 #include "actors/node/upgrade_hold.hpp"
 #include "actors/node/uuid.hpp"
-#include "actors/node/version.hpp"
+#include "actors/api/version.hpp"
 #include "actors/shard/entity/gateway.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
 #include "actors/transport/peer/process_time.hpp"

@@ -1,10 +1,10 @@
 #include "actors/node/upgrade_hold.hpp"
 
+#include "actors/api/version.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/data_folder.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/settings/settings_part.hpp"
-#include "actors/node/version.hpp"
 #include "runtime/base/log.hpp"
 
 #include <fmt/format.h>

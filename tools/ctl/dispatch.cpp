@@ -1,6 +1,6 @@
 #include "tools/ctl/dispatch.hpp"
 
-#include "actors/node/version.hpp"
+#include "actors/api/version.hpp"
 #include "config/options/nearest.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/projects/project.hpp"

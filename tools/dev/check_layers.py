@@ -80,7 +80,7 @@ AMBIENT = re.compile(
     r"|getrandom|getentropy|arc4random\w*|rand_r|drand48"
     r"|std::(?:time|clock|rand|srand)(?=\s*\()|s?rand(?=\s*\(\s*\))|time(?=\s*\(\s*(?:nullptr|NULL|0|&)))\b"
     r"|(?<![\w.>:])::(?:time|clock|rand|getpid)(?=\s*\()")
-COMMENT_OR_TEXT = re.compile(r'//[^\n]*|/\*.*?\*/|"(?:[^"\\\n]|\\.)*"|\'(?:[^\'\\\n]|\\.)\'', re.S)
+COMMENT_OR_TEXT = re.compile(r'R"sh\(.*?\)sh"|//[^\n]*|/\*.*?\*/|"(?:[^"\\\n]|\\.)*"|\'(?:[^\'\\\n]|\\.)\'', re.S)
 # The directories of runtime/engine, lowest first. Each may include only those before it.
 ENGINE_LAYERS = ["messages", "rows", "machine", "definition", "state", "rules", "bookkeeping", "entities"]
 # Each subdirectory of these layers is a module. Modules of one layer may include each other, but not in a cycle.

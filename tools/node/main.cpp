@@ -7,7 +7,7 @@
 #include "actors/node/executors/executor_node.hpp"
 #include "actors/node/log_sink.hpp"
 #include "actors/node/settings/settings_part.hpp"
-#include "actors/node/version.hpp"
+#include "actors/api/version.hpp"
 #include "actors/transport/sockets/readiness.hpp"
 #include "config/load/loader.hpp"
 #include "config/options/nearest.hpp"

@@ -6,8 +6,8 @@
 #include "actors/admin/shell/live_tables.hpp"
 #include "actors/admin/shell/support_report.hpp"
 #include "actors/admin/sql/query.hpp"
+#include "actors/api/version.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
-#include "actors/node/version.hpp"
 #include "config/options/nearest.hpp"
 
 #include <boost/json.hpp>

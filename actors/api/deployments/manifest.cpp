@@ -1,8 +1,8 @@
 #include "actors/api/deployments/manifest.hpp"
 
 #include "actors/api/deployments/source_link.hpp"
+#include "actors/api/version.hpp"
 #include "actors/executors/blobs/sha256.hpp"
-#include "actors/node/version.hpp"
 #include "runtime/base/relative_path.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/model/json.hpp"

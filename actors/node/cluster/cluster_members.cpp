@@ -1,6 +1,6 @@
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/node.hpp"
-#include "actors/node/version.hpp"
+#include "actors/api/version.hpp"
 #include "config/options/cluster_options.hpp"
 #include "config/options/safety_rules.hpp"
 #include "runtime/base/log.hpp"

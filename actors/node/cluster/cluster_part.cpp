@@ -2,7 +2,7 @@
 
 #include "actors/cluster/applied_watch.hpp"
 #include "actors/node/node.hpp"
-#include "actors/node/version.hpp"
+#include "actors/api/version.hpp"
 #include "config/options/cluster_options.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/model/stored.hpp"

@@ -1,8 +1,8 @@
 #include "actors/node/executors/executor_node.hpp"
 
+#include "actors/api/version.hpp"
 #include "actors/node/executors/executor_process.hpp"
 #include "actors/node/log_sink.hpp"
-#include "actors/node/version.hpp"
 #include "actors/transport/peer/join.hpp"
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/log.hpp"

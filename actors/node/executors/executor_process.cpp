@@ -1,5 +1,6 @@
 #include "actors/node/executors/executor_process.hpp"
 
+#include "actors/api/version.hpp"
 #include "actors/executors/agent/delivered_credentials.hpp"
 #include "actors/executors/files/log_archive.hpp"
 #include "actors/executors/process/isolation/node_isolation.hpp"
@@ -9,7 +10,6 @@
 #include "actors/node/executors/executor_health.hpp"
 #include "actors/node/file_part.hpp"
 #include "actors/node/runner_setup.hpp"
-#include "actors/node/version.hpp"
 #include "actors/transport/sockets/readiness.hpp"
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/log.hpp"

@@ -1,5 +1,6 @@
 #include "actors/node/metrics/scrape.hpp"
 
+#include "actors/api/version.hpp"
 #include "actors/node/blobs/blob_part.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/metrics/executors.hpp"
@@ -7,7 +8,6 @@
 #include "actors/node/metrics/source_metrics.hpp"
 #include "actors/node/metrics/work.hpp"
 #include "actors/node/security/credential_part.hpp"
-#include "actors/node/version.hpp"
 #include "actors/security/audit/audit_log.hpp"
 
 #include <algorithm>

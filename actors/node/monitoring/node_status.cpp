@@ -1,7 +1,7 @@
 #include "actors/node/monitoring/node_status.hpp"
 
 #include "actors/node/blobs/blob_part.hpp"
-#include "actors/node/version.hpp"
+#include "actors/api/version.hpp"
 
 #include <boost/json.hpp>
 

@@ -1,6 +1,6 @@
 #include "tools/ctl/mcp/server.hpp"
 
-#include "actors/node/version.hpp"
+#include "actors/api/version.hpp"
 #include "tools/ctl/mcp/tools.hpp"
 
 #include <algorithm>
