@@ -159,6 +159,19 @@ TEST_CASE("a join has the latest date of its runs, and a restart keeps it") {
   CHECK(w.take_dates("report") == "20230105 20230105 ");
 }
 
+TEST_CASE("a follower runs if a param that is no key evaluates to the value of its event") {
+  dated_world w;
+  const std::string follower = "start_on: {'workflow:wf': {}}\n";
+  w.push_dated("compact", follower + "params: {day: $TARGET_RUN_DATE}");
+  w.push_dated("iso", follower + "params: {day: $TARGET_RUN_DATE_ISO}");
+  w.push_dated("fixed", follower + "params: {day: '2022-12-31'}");
+  w.push_dated("wf", "");
+  w.start_day(5);
+  CHECK(w.take_dates("compact") == "20230105 ");
+  CHECK(w.take_dates("iso") == "20230105 ");
+  CHECK(w.take_dates("fixed") == "");
+}
+
 TEST_CASE("Maestro's signal triggers and Airflow's assets start runs for today") {
   dated_world w;
   w.push_dated("wf", "", "announce: {facts: {}}");

@@ -8,6 +8,7 @@
 #include "runtime/model/signals/signal_keys.hpp"
 #include "runtime/model/signals/windows.hpp"
 #include "runtime/params/interpolate.hpp"
+#include "runtime/params/spelling.hpp"
 
 #include <fmt/format.h>
 
@@ -152,6 +153,13 @@ bool has_other_default(const model::param* declared, const model::signal_value& 
          && literal_key(declared) != literal_key(&sent);
 }
 
+/// Whether the run has the event's value anyway, as with the default `$TARGET_RUN_DATE` for `day`.
+bool has_value_of_event(const model::param* evaluated, const model::signal_value& value) {
+  return evaluated && evaluated->evaluated_result
+         && model::key_text(model::signal_value{params::spelled_text(*evaluated)})
+              == model::key_text(value);
+}
+
 } // namespace
 
 std::string literal_key(const model::param* param) {
@@ -250,6 +258,7 @@ std::optional<std::string> ignored_event_params_warning(const model::workflow& d
     for (const auto& [name, value] : values)
       if (!spec.run_params.contains(name) && !spec.signals->params.contains(name)
           && has_other_default(definition.params->find(name), value)
+          && !has_value_of_event(spec.params.find(name), value)
           && !is_key_of_signal(definition, signal, name))
         names.insert(name);
   if (names.empty())
