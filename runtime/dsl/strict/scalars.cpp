@@ -217,7 +217,7 @@ private:
     else
       infer_strings(scalars,
                     role == scalar_role::argument || role == scalar_role::data
-                      || uses_.passed.contains(name),
+                      || uses_.passed.contains(name) || uses_.computed.contains(name),
                     where);
     if (!has_type && item.value.kind == node_kind::list && loses_written_form(scalars))
       decide_loop_items(scalars, name, role, where);

@@ -53,6 +53,12 @@ TEST_CASE("a value with two meanings for typed code is rejected with both ways t
                    "\"3.10\" for a string"));
 }
 
+TEST_CASE("a param with the value no is rejected if a condition reads it") {
+  const std::string jobs = "jobs: [job: {id: a, type: shell, script: work, if: $dry_run}]";
+  CHECK(fails_with(scalar_messages("params: {dry_run: no}, " + jobs), "write false or \"no\""));
+  CHECK_FALSE(scalar_messages("params: {dry_run: false}, " + jobs).starts_with("error"));
+}
+
 TEST_CASE("a count or a duration cannot be an octal number") {
   for (const auto* keys : {"timeout: 010", "step_concurrency: 010", "params: {n<long>: 010}"})
     CHECK(fails_with(scalar_messages(keys), "without a leading zero"));
