@@ -187,6 +187,17 @@ def test_push_and_validate_reject_the_same_projects(here, name, text, message):
     assert not here.exists("bad.a")
 
 
+def test_a_file_of_a_helm_chart_is_no_damaged_template(here):
+    here.write(
+        {
+            "tutti.yaml": "project: {name: chart}",
+            "a.yaml": workflow("chart.a"),
+            "service.yaml": '{{ template "common.service" . }}\n{{- define "x" -}}\n{{- end -}}\n',
+        }
+    )
+    here.tutti("validate", ".")
+
+
 def test_only_the_server_rejects_an_id_outside_the_project_because_it_may_be_adopted(here):
     here.write({"tutti.yaml": "project: {name: bad}", "z.yaml": workflow("other.z")})
     assert 'note: the workflow id "other.z"' in here.tutti("validate", "--strict", ".").stderr

@@ -33,7 +33,10 @@ std::string narrowed_text(std::string text) {
 bool mentions_definition_key(std::string_view text) {
   constexpr std::array keys{"tutti",  "workflow", "Workflow", "definition", "connection",
                             "source", "signal",   "sink",     "template"};
-  const auto start = text.substr(std::min(text.find_first_not_of("{\" \t\r\n"), text.size()));
+  // A file of a Helm chart can start with `{{ template`.
+  const auto start = text.starts_with("{{")
+                       ? std::string_view{}
+                       : text.substr(std::min(text.find_first_not_of("{\" \t\r\n"), text.size()));
   return text.find("\"workflow\":") != std::string_view::npos
          || std::ranges::any_of(keys, [&](const char* key) {
               return start.substr(0, start.find_first_of("\": \r\n")) == key
