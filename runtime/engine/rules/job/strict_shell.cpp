@@ -87,8 +87,41 @@ tutti_ignores_sigpipe() {
   if ((BASH_SUBSHELL)) && trap - VTALRM && [[ -z $(trap -p EXIT) ]]; then
     trap 'exit $(($? == 141 ? 0 : $?))' EXIT
   fi
-  [[ $- != *e* ]] || { set +e -T; tutti_resume='set -e +T; tutti_resume=; trap - DEBUG'; }
+  [[ $- != *e* ]] || { set +e -T; tutti_resume='set -e +T; tutti_resume=; trap - DEBUG; eval "$tutti_watch"'; }
 }
+)sh";
+
+/// No trap sees a condition, so `if log | grep -q x` would be false whenever `log` gets SIGPIPE.
+/// A tested pipeline into a reader that stops early therefore runs without `pipefail`. Only a
+/// script that has such a line pays for the trap. Its last argument preserves `$_`.
+constexpr std::string_view bash_tested_pipe_code = R"sh(tutti_watch= tutti_is_plain= tutti_tested=()
+tutti_quiet='?([efz])grep?( *) @(-*([a-zA-Z])q|--quiet|--silent)*'
+tutti_early='@(head|read|sed *q|awk *exit|?([efz])grep?( *) -*([a-zA-Z])[ml])*'
+tutti_find_tested() {
+  local lines=() text= first=0 at condition='(^|[^[:alnum:]_])(if|elif|while|until|!) |\|\||&&'
+  if [[ $tutti_code ]]; then mapfile -t lines <<< "$tutti_code"; else mapfile -t lines < "$0"; fi
+  for at in "${!lines[@]}"; do
+    text+=" ${lines[at]%\\}"
+    [[ ${lines[at]} != *[\|\\] ]] || continue
+    if [[ $text =~ \|[[:space:]]*(head|read|sed|awk|[efz]?grep) ]]; then
+      tutti_watch='set -T; trap "{ tutti_on_command \$LINENO \"\$_\"; } 2> /dev/null" DEBUG'
+      [[ $text =~ $condition ]] &&
+        for ((; first <= at; first++)); do tutti_tested[first + 1]=${text//[[:space:]]/}; done
+    fi
+    text= first=$((at + 1))
+  done
+}
+tutti_on_command() {
+  if [[ $BASH_COMMAND == $tutti_quiet ]] || [[ ${tutti_tested[$1]-} &&
+    ( $tutti_is_plain || $BASH_COMMAND == $tutti_early ) &&
+    ${tutti_tested[$1]} == *[!\|]\|"${BASH_COMMAND//[[:space:]]/}"* ]]; then
+    [[ ! -o pipefail ]] || { tutti_is_plain=1; set +o pipefail; }
+  elif [[ $tutti_is_plain ]]; then
+    tutti_is_plain=
+    set -o pipefail
+  fi
+}
+tutti_find_tested 2> /dev/null
 )sh";
 
 /// Many scripts read `$USER`, which only a login sets. Bash knows the name without a process.
@@ -122,7 +155,9 @@ constexpr std::string_view bash_error_code = R"sh(tutti_on_error() {
   echo "tutti: exit code $status in $place: ${lines[*]-}$remedy" >&3
 }
 trap '{ tutti_on_error $? $LINENO "$BASH_COMMAND" "${PIPESTATUS[@]}"; [[ -z $tutti_resume ]] || trap "$tutti_resume" DEBUG; } 3>&2 2> /dev/null' ERR
-set -Eo pipefail)sh";
+shopt -s inherit_errexit 2> /dev/null
+set -Eo pipefail
+eval "$tutti_watch")sh";
 
 /// Kubernetes sends SIGTERM only to process 1, so that process passes it on within its container.
 constexpr std::string_view pod_shell_code = R"sh([ $$ = 1 ] || eval "$TUTTI_SHELL_START"
@@ -171,6 +206,7 @@ model::string_map strict_shell_variables() {
                                       .append(bash_wait_code)
                                       .append(bash_user_code)
                                       .append(bash_broken_pipe_code)
+                                      .append(bash_tested_pipe_code)
                                       .append(bash_error_code));
   return variables;
 }
