@@ -63,7 +63,9 @@ bool trigger_holder::has_run_for(const model::workflow& definition, const due_ru
   const auto start = key_rule{definition}.key_of(time, {}, false);
   const auto* record = start ? keys_.find(start->key.id()) : nullptr;
   const auto* existing = record ? record->current_run() : nullptr;
-  return existing != nullptr && !existing->is_cancelled && record->run_ts == time.run_ts;
+  // The records of release 0.6.0 include the jitter.
+  return existing != nullptr && !existing->is_cancelled
+         && (record->run_ts == time.run_ts || record->run_ts == run.time);
 }
 
 /// Sends the response to the schedule, or withholds it if the first due time is held.
