@@ -91,6 +91,7 @@ TEST_CASE("computed names replace the oldest, and a run with too many makes answ
 
 TEST_CASE("an event lists the steps that it has unblocked until it expires") {
   use_world w;
+  w.options().signal_retention_ms = 400LL * 86'400'000;
   w.options().signals_kept = 1;
   w.options().deletion_rows_max = 2;
   w.push("jobs: [foreach: {id: each, loop_params: {i: [1, 2]}, jobs: [job: {id: b, type: noop, "

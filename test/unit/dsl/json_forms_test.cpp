@@ -142,10 +142,11 @@ TEST_CASE("the example of each key of strict YAML means the same in JSON") {
                        + "\": " + model::to_text(*dsl::yaml_to_json(key.example)) + ", ";
     const std::string schedule = key.home == dsl::member_home::none ? R"("schedule": "@daily", )"
                                                                     : "";
+    const auto* due = key.name == "on_late" ? R"("due": "11:00", )" : "";
     const std::string wait = key.name == "wait_timeout" ? R"("depends_on_past": true, )" : "";
     const std::string shell = R"("type": "shell", "script": "true")";
     if (key.belongs_to(std::nullopt))
-      check_same_in_both_formats(schedule + field, "", shell);
+      check_same_in_both_formats((schedule + field).append(due), "", shell);
     if (key.belongs_to(model::step_kind::step))
       check_same_in_both_formats("", "", (wait + field).append(shell));
     if (key.belongs_to(model::step_kind::foreach))
