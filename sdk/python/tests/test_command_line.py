@@ -153,7 +153,8 @@ def test_params_get_the_same_types_and_values(laptop, server):
     workflow = {
         "id": "typed",
         "params": declared,
-        "jobs": [{"job": {"id": "nothing", "type": "noop"}}],
+        # A param that only the script names gets its type from the value.
+        "jobs": [{"job": {"id": "show", "type": "shell", "script": 'echo "$h $i $j $k $l $m $n"'}}],
     }
     (laptop.home / "typed.yaml").write_text(f"tutti: 1\nworkflow: {json.dumps(workflow)}")
     laptop.native("push", "typed.yaml")

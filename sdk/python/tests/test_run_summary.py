@@ -172,7 +172,10 @@ def texts(values: list[dict[str, Any]]) -> dict[str, str]:
 
 
 def start(node: Node, workflow: str, inputs: dict[str, Any], *flags: str) -> None:
-    params = [f"--param={name}={json.dumps(value)}" for name, value in inputs.items()]
+    params = [
+        f"--param={name}={value if isinstance(value, str) else json.dumps(value)}"
+        for name, value in inputs.items()
+    ]
     run_program(node, "run", workflow, f"--param=RUN_TS={RUN_TS}", *params, *flags)
 
 
