@@ -112,7 +112,7 @@ RELEASED_TIMEOUTS = [
     (" 90 ", "90s"),
     ("250ms", "250ms"),
     ("1.5 H", "90min"),
-    ("5M", "5min"),
+    ("5MIN", "5min"),
     ("2\u00a0days", "2d"),
     ("1 week 2 weeks 1w", "28d"),
     ("1d 1 day", "2d"),
@@ -151,6 +151,11 @@ def test_released_durations(node):
         (value, stored[f"delay_{index}"]["retry_policy"]["backoff"]["error_retry_backoff_in_secs"])
         for index, (value, _) in enumerate(RELEASED_DELAYS)
     ] == RELEASED_DELAYS
+
+
+def test_a_duration_that_may_mean_months_is_rejected(node):
+    with pytest.raises(BadRequest, match="write 5min"):
+        node.push(workflow("months", {"a": {"timeout": "5M"}}))
 
 
 def test_extra_adds_to_the_retry_options(node):
@@ -243,7 +248,7 @@ def test_released_retry_options(node):
         ),
         (
             {"schedule": dt.timedelta(days=7), "timezone": "Asia/Tokyo", "due": "11:00"},
-            [{"type": "INTERVAL", "interval": "7d"}],
+            [{"type": "INTERVAL", "interval": "7d", "timezone": "Asia/Tokyo", "local_dates": True}],
             "11:00 Asia/Tokyo",
         ),
     ],
