@@ -36,7 +36,7 @@ def in_loop(n: int = 1) -> None:
         child(f"t{n}{i}")
 
 @tutti.workflow
-def branch(n: int = 1) -> None:
+def branch(n: int = 1, factor: int = 1) -> None:
     value = times(10, 1) if n == 1 else times.named("other")(20, 1)
     first = record.named("first")("first", value)
     record.named("last")("last", first + value)
@@ -66,8 +66,8 @@ def zipped() -> None:
     record("pairs", dict(zip(["a", "b"], results)))
 
 @tutti.workflow
-def paired(xs: list[int] = [1], n: int = 1) -> None:
-    record("pairs", sum(x + y + n for x, y in zip(xs, [times(x, 10) for x in tutti.each(xs)])))
+def paired(xs: list[int] = [1]) -> None:
+    record("pairs", sum(x + y for x, y in zip(xs, [times(x, 10) for x in tutti.each(xs)])))
 
 @tutti.workflow
 def paired_in_loop(xs: list[int] = [1]) -> None:
@@ -135,9 +135,9 @@ def test_a_restart_takes_the_branch_of_the_new_params(flows):
     assert flows.calls("restart branch latest -p n=2") == ["first=20", "last=40"]
 
 
-def test_a_branch_before_completed_work_stays_closed_and_gives_no_zero(flows):
+def test_a_branch_before_completed_work_is_chosen_again(flows):
     assert flows.calls("run branch -d", broken="last") == ["first=10"]
-    assert flows.calls("restart branch latest -p n=2", fails=True) == []
+    assert flows.calls("restart branch latest -p n=2") == ["first=20", "last=40"]
 
 
 def test_a_step_of_a_branch_that_was_not_taken_gets_no_zero(flows):
@@ -184,18 +184,18 @@ def test_zip_pairs_no_wrong_items_after_a_skipped_iteration(flows):
 
 
 @pytest.mark.parametrize("name", ["paired", "paired_in_loop"])
-def test_new_items_are_not_paired_with_the_results_of_a_kept_loop(flows, name):
+def test_new_items_are_paired_with_their_own_results(flows, name):
     flows.calls(f"run {name} -d", broken="pairs")
-    assert "for its old items" in flows.tutti("restart", name, "latest", "-p", "xs=[2]", code=4)
-    assert flows.calls(f"restart {name} latest -p xs=[1] -p n=0") == ["pairs=11"]
+    assert flows.calls(f"restart {name} latest -p xs=[2]") == ["pairs=22"]
 
 
-def test_a_list_can_change_if_no_step_reads_the_kept_loop(flows):
+def test_a_new_list_reaches_a_finished_loop(flows):
     flows.calls("run two_passes -d", broken="item")
-    assert flows.calls("restart two_passes latest -p xs=[2]") == ["item=2", "sum=2"]
+    assert flows.calls("restart two_passes latest -p xs=[2]") == ["child=t2", "item=2", "sum=2"]
 
 
 def test_an_iteration_that_took_another_branch_is_not_left_out(flows):
     flows.calls("run branch_in_loop -d", broken="sum")
-    assert flows.calls("restart branch_in_loop latest -p n=0", fails=True) == []
+    assert flows.calls("restart branch_in_loop latest -p n=0 --keep each_x", fails=True) == []
     assert "took another branch" in flows.tutti("run", "errors", "branch_in_loop", "1", code=None)
+    assert flows.calls("restart branch_in_loop latest -p n=-1") == ["sum=6"]
