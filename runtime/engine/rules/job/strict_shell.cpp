@@ -160,9 +160,10 @@ set -Eo pipefail
 eval "$tutti_watch")sh";
 
 /// Kubernetes sends SIGTERM only to process 1, so that process passes it on within its container.
-constexpr std::string_view pod_shell_code = R"sh([ $$ = 1 ] || eval "$TUTTI_SHELL_START"
+constexpr std::string_view pod_shell_code
+  = R"sh([ $$ = 1 ] || { eval "${TUTTI_SHELL_START:?}"; exit; }
 trap 'kill -s TERM -- -1; while kill -s 0 -- -1; do sleep 1; done 2> /dev/null; exit 143' TERM
-eval "$TUTTI_SHELL_START" &
+eval "${TUTTI_SHELL_START:?}" &
 wait $!)sh";
 
 bool has_interpreter_line(std::string_view script) {
