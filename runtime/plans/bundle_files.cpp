@@ -55,26 +55,26 @@ result<std::optional<bundle_listing>> read_bundle_listing(const shard_reader& fr
                                                           const std::string& workflow_id,
                                                           const std::string& sha256) {
   constexpr std::int64_t tail_bytes_max = 65'535 + zip_end_record_bytes;
-  const std::optional<bundle_listing> unknown;
+  using listing = std::optional<bundle_listing>;
   model::blob_scope scope{workflow_id};
   const auto rows = [&]() -> const row_reader& { return from.of(blob_owner(scope, from.shards)); };
   const auto manifest
     = TUTTI_TRY(read_row<blob_manifest>(rows(), blob_manifest_key(scope, sha256)));
   if (!manifest || !manifest->is_complete() || manifest->is_object || manifest->size == 0)
-    return unknown;
+    return listing{};
   if (!manifest->project.empty())
     scope = project_blob_scope(manifest->project);
   const auto tail_bytes = std::min(manifest->size, tail_bytes_max);
   const auto tail = read_blob_rows(rows(), scope, sha256, manifest->size - tail_bytes, tail_bytes);
   const auto end = tail ? tail->rfind("PK\x05\x06") : std::string::npos;
   if (end == std::string::npos || tail->size() - end < zip_end_record_bytes)
-    return unknown;
+    return listing{};
   const auto size = static_cast<std::int64_t>(zip_number(*tail, end + 12, 4));
   const auto offset = static_cast<std::int64_t>(zip_number(*tail, end + 16, 4));
   if (size == 0 || offset + size > manifest->size)
-    return unknown;
+    return listing{};
   const auto directory = read_blob_rows(rows(), scope, sha256, offset, size);
-  return directory ? parse_central_directory(*directory) : unknown;
+  return directory ? parse_central_directory(*directory) : listing{};
 }
 
 } // namespace tutti::engine

@@ -54,7 +54,7 @@ std::string variable_v(const std::string& definition) {
   return *w.jobs.begin()->second.env.find("v");
 }
 
-const std::string shell_job = "jobs: [job: {id: a, type: shell, script: 'true'}]";
+const std::string one_shell_job = "jobs: [job: {id: a, type: shell, script: 'true'}]";
 
 } // namespace
 
@@ -153,22 +153,25 @@ TEST_CASE("a script gets an unquoted value of the strict format as it is written
   for (const std::string text : {"NO", "on", "3.10", "1.50", "0123", "08", "1e3", "7915e3", "1_000",
                                  "0x1F", "+4930", "12:30"}) {
     CAPTURE(text);
-    CHECK(variable_v("params:\n  v: " + text + "\n" + shell_job) == text);
-    CHECK(variable_v("params:\n  w: " + text + "\n  v: 'x$w'\n" + shell_job) == "x" + text);
-    CHECK(variable_v("params:\n  w: " + text
-                     + "\njobs: [foreach: {id: each, loop_params: {i: [1]}, "
-                     + "jobs: [job: {id: a, type: shell, script: 'true', params: {v: $w}}]}]")
+    const auto around = [&](std::string before, const std::string& after) {
+      return variable_v(before.append(text).append(after));
+    };
+    CHECK(around("params:\n  v: ", "\n" + one_shell_job) == text);
+    CHECK(around("params:\n  w: ", "\n  v: 'x$w'\n" + one_shell_job) == "x" + text);
+    CHECK(around("params:\n  w: ",
+                 "\njobs: [foreach: {id: each, loop_params: {i: [1]}, "
+                 "jobs: [job: {id: a, type: shell, script: 'true', params: {v: $w}}]}]")
           == text);
-    CHECK(variable_v("jobs: [foreach: {id: each, loop_params: {v: [" + text + ", 2]}, " + shell_job
-                     + "}]")
+    CHECK(around("jobs: [foreach: {id: each, loop_params: {v: [", ", 2]}, " + one_shell_job + "}]")
           == text);
   }
-  CHECK(variable_v("params: {v: [1, 0.5]}\n" + shell_job) == "[1,0.5]");
+  CHECK(variable_v("params: {v: [1, 0.5]}\n" + one_shell_job) == "[1,0.5]");
 }
 
 TEST_CASE("a number that keeps its spelling is still a number") {
-  CHECK(variable_v("params: {price: 1.50, '!v<double>': price * 2}\n" + shell_job) == "3.0");
-  CHECK(variable_v("params: {rates: [1, 0.5], '!v<double>': 'rates[1]'}\n" + shell_job) == "0.5");
+  CHECK(variable_v("params: {price: 1.50, '!v<double>': price * 2}\n" + one_shell_job) == "3.0");
+  CHECK(variable_v("params: {rates: [1, 0.5], '!v<double>': 'rates[1]'}\n" + one_shell_job)
+        == "0.5");
   CHECK(
     variable_v("jobs: [foreach: {id: each, loop_params: {price: [1.50, 2]}, jobs: [job: {id: a, "
                "type: shell, script: 'true', params: {'!v<double>': price * 2}}]}]")
@@ -177,7 +180,7 @@ TEST_CASE("a number that keeps its spelling is still a number") {
 
 TEST_CASE("a caller cannot pass off other text as the spelling of a number") {
   world w;
-  w.push("params: {v: 1}\n" + shell_job);
+  w.push("params: {v: 1}\n" + one_shell_job);
   auto start = w.start_order();
   start.request.run_params.emplace()
     .append("v", model::make_param(model::value{std::int64_t{2}}))
@@ -188,7 +191,7 @@ TEST_CASE("a caller cannot pass off other text as the spelling of a number") {
 
 TEST_CASE("a declaration in an expression of the strict format creates a new variable") {
   const auto result_of = [](const std::string& expression) {
-    return variable_v("params: {'!v<long>': '" + expression + "'}\n" + shell_job);
+    return variable_v("params: {'!v<long>': '" + expression + "'}\n" + one_shell_job);
   };
   CHECK(result_of("int c = 0; for (int i = 0; i < 3; i += 1) { for (int j = 0; j < 3; j += 1) "
                   "{ c += 1; } } return c;")

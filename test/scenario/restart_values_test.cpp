@@ -18,9 +18,9 @@ namespace {
 constexpr int table_step_count = 5;
 
 /// Five steps, each a job, a foreach, a while or a subworkflow. The last three have two jobs.
-class table_world : public recording_world {
+class restarted_world : public recording_world {
 public:
-  explicit table_world(std::uint64_t seed) : recording_world("word", true), random_(seed) {
+  explicit restarted_world(std::uint64_t seed) : recording_world("word", true), random_(seed) {
     for (int at = 0; at < table_step_count; ++at) {
       kinds_.push_back(random_() % 6);
       for (int parent = 0; parent < at; ++parent)
@@ -137,7 +137,7 @@ private:
   bool is_failing_ = false;
 };
 
-void restart_as_planned(table_world& w, const restart_arguments& args) {
+void restart_as_planned(restarted_world& w, const restart_arguments& args) {
   const auto action = w.plan_restart(args);
   REQUIRE_MESSAGE(action, (action ? std::string{} : action.error().message));
   const auto rows = w.reader();
@@ -151,7 +151,7 @@ void restart_as_planned(table_world& w, const restart_arguments& args) {
 
 TEST_CASE("restarts do what their plans say, and leave what a new run with their values leaves") {
   run_model_seeds("1..25", [](std::uint64_t seed) {
-    table_world w{seed};
+    restarted_world w{seed};
     w.start();
     std::string params = "{}";
     for (int round = 1; round <= 4; ++round) {

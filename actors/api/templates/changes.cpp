@@ -32,6 +32,13 @@ namespace tutti::http {
 
 namespace {
 
+template <class Lines>
+void add_new_lines(std::vector<std::string>& lines, const Lines& added) {
+  for (const auto& line : added)
+    if (std::ranges::count(lines, line) == 0)
+      lines.push_back(line);
+}
+
 /// One line for each active workflow that works with the stored template, but not with `next`.
 /// That includes the workflows that need the signal events of the template's users.
 result<std::vector<std::string>> users_broken_by(const api_deps& deps, const request& incoming,
@@ -71,9 +78,7 @@ result<std::vector<std::string>> users_broken_by(const api_deps& deps, const req
         lines.push_back(fmt::format("the workflow [{}] of [{}] does not pass a new param: {}",
                                     user.workflow_id, user.owner, *unpassed));
       const auto affected = TUTTI_TRY(find_affected_consumers(deps, incoming, planned, after));
-      for (const auto& line : affected.broken)
-        if (std::ranges::count(lines, line) == 0)
-          lines.push_back(line);
+      add_new_lines(lines, affected.broken);
       warnings.insert(affected.warnings.begin(), affected.warnings.end());
     }
     if (!page.more)

@@ -9,8 +9,8 @@ using params::param_use;
 namespace {
 
 model::workflow workflow_of_jobs(const std::string& jobs) {
-  return test::read_good("tutti: 2\nworkflow: {id: w, params: {dry_run: false}, jobs: [" + jobs
-                         + "]}")
+  return tutti::test::read_good("tutti: 2\nworkflow: {id: w, params: {dry_run: false}, jobs: ["
+                                + jobs + "]}")
     .workflow;
 }
 

@@ -160,6 +160,18 @@ status run_admission::start(const start_run& x, const start_origin& origin) {
   return create_instance(x, *number, origin);
 }
 
+namespace {
+
+result<run_spec> without_fatal_warnings(result<run_spec> spec, const model::workflow& definition) {
+  if (spec && !spec->warnings.empty()
+      && (definition.fail_on_warning.value_or(false) || spec->properties.inherits_fail_on_warning))
+    return bad_request("fail_on_warning is set, and the start has a warning: "
+                       + spec->warnings.front());
+  return spec;
+}
+
+} // namespace
+
 /// Builds the spec of a new instance, evaluates its params and admits it.
 status run_admission::create_instance(const start_run& x, std::int64_t version,
                                       const start_origin& origin) {
@@ -177,11 +189,7 @@ status run_admission::create_instance(const start_run& x, std::int64_t version,
   const auto resumed = TUTTI_TRY(resumed_definition(definition->workflow, origin.backfill));
   const auto& scheduled = resumed ? *resumed : definition->workflow;
   start_inputs in{&scheduled, nullptr, &state_.snapshot, state_.internal_id, &x};
-  auto spec = outline_run(in, ctx_);
-  if (spec && !spec->warnings.empty()
-      && (scheduled.fail_on_warning.value_or(false) || spec->properties.inherits_fail_on_warning))
-    spec = bad_request("fail_on_warning is set, and the start has a warning: "
-                       + spec->warnings.front());
+  auto spec = without_fatal_warnings(outline_run(in, ctx_), scheduled);
   if (!spec) {
     timeline_.note_refused_trigger(x, spec.error());
     return refuse(spec.error());
