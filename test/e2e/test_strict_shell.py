@@ -25,7 +25,7 @@ def error_of(step: Step) -> str:
     [
         ("true\ncp missing out", ["No such file", "(line 2: cp missing out)"]),
         ("cat missing |\n  gzip > out", ["No such file", "line 2: cat missing | gzip > out"]),
-        ("n=$(grep -c x /dev/null)", ["line 1: n=$(grep -c x /dev/null)", '"|| true"']),
+        ("n=$(grep -c x /dev/null)", ["line 1: grep -c x /dev/null", '"|| true"']),
         ("echo $regoin", ["code 1: line 1: regoin: unbound variable", "${regoin:-}"]),
         ("load() {\n  false\n}\nload", ["line 2: false"]),
         ("echo a | while read -r x; do\n  false\ndone", ["line 2: false"]),
