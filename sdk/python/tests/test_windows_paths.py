@@ -38,8 +38,8 @@ def windows_root(request, tmp_path, monkeypatch):
     )
     for module in (archive, bundle, layout):
         monkeypatch.setattr(module, "os", system)
-    monkeypatch.setattr(layout, "open", translated(open), raising=False)
-    monkeypatch.setattr(bundle, "pathlib", types.SimpleNamespace(Path=translated(pathlib.Path)))
+    for module in (bundle, layout):
+        monkeypatch.setattr(module, "pathlib", types.SimpleNamespace(Path=translated(pathlib.Path)))
     for cached in ("package_archive", "_package_entries"):
         monkeypatch.setattr(bundle, cached, getattr(bundle, cached).__wrapped__)
     return request.param + ntpath.normpath(tmp_path)
@@ -57,10 +57,10 @@ def test_a_bundle_from_windows_has_slashes_and_no_ignored_or_private_files(tmp_p
     for name, text in (
         kept
         | dict.fromkeys([*private, "Data/raw/a.csv", "src/a.log"], "")
-        | {".git/info/exclude": "notes.txt"}
+        | {".git/info/exclude": "# Für Notizen\nnotes.txt"}
     ).items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
-        (tmp_path / name).write_text(text)
+        (tmp_path / name).write_text(text, encoding="cp1252")
     built = bundle.build_bundle(windows_root, [], {}, whole_project=True)
     names = zipfile.ZipFile(io.BytesIO(built.data)).namelist()
     assert {name for name in names if not name.startswith(".tutti/")} == kept.keys()

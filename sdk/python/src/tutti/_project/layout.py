@@ -13,6 +13,7 @@ import codecs
 import json
 import os
 import pathlib
+import sys
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple
@@ -107,8 +108,10 @@ def _lines(directory: str, name: str) -> list[str]:
     # PowerShell writes UTF-16. No rule would match, so the files that it lists would be uploaded.
     if name == ".tuttiignore" and b"\0" in data:
         raise TuttiError(f"cannot read {path}: it is not UTF-8 text; save it as UTF-8")
-    # As in Git, rules match the bytes of names, whatever the locale.
-    return [os.fsdecode(line) for line in data.splitlines()]
+    # As in Git, rules match the bytes of names, whatever the locale. On Windows, os.fsdecode would
+    # fail for a comment that is not UTF-8.
+    encoding = sys.getfilesystemencoding()
+    return [line.decode(encoding, "surrogateescape") for line in data.splitlines()]
 
 
 def _with_ignore_files(rules: _Rules, directory: str) -> _Rules:
