@@ -168,11 +168,12 @@ def test_a_rename_takes_no_id_and_no_workflow_of_others(node, team):
 def test_a_single_push_renames_a_workflow_with_a_bundle(node):
     (node.folder / "code").mkdir()
     node.file("!text", "code/.tuttiignore")
-    for keys in ("id: first", "id: second, renamed_from: first"):
+    for name, keys in (("first", "id: first"), ("second", "id: second, renamed_from: first")):
         node.file(keys, "code/text")
-        node.run(
+        node.push(
             f"tutti: 2\nworkflow: {{{keys}, jobs: [job: {{id: a, type: shell, bundle: code, script: 'cat $TUTTI_BUNDLE/text'}}]}}"
         )
+        node.tutti("run", name)
     assert "second" in node.tutti("logs", "first", 2, "a").stdout
     viewer = User(node, "viewer", "view workflow:second")
     viewer.lacks(
