@@ -93,27 +93,33 @@ tutti_ignores_sigpipe() {
 
 /// No trap sees a condition, so `if log | grep -q x` would be false whenever `log` gets SIGPIPE.
 /// A tested pipeline into a reader that stops early therefore runs without `pipefail`. Only a
-/// script that has such a line pays for the trap. Its last argument preserves `$_`.
+/// script that has such a line pays for the trap. Its last argument preserves `$_`. Extended
+/// patterns, `${text//x/}` and a `${text%x}` without a match take quadratic time on a long line.
 constexpr std::string_view bash_tested_pipe_code = R"sh(tutti_watch= tutti_is_plain= tutti_tested=()
 tutti_quiet='?([efz])grep?( *) @(-*([a-zA-Z])q|--quiet|--silent)*'
 tutti_early='@(head|read|sed *q|awk *exit|?([efz])grep?( *) -*([a-zA-Z])[ml])*'
 tutti_find_tested() {
-  local lines=() text= first=0 at condition='(^|[^[:alnum:]_])(if|elif|while|until|!) |\|\||&&'
+  local lines=() words text= first=0 at reader='\|[[:space:]\]*(head|read|sed|awk|[efz]?grep)'
+  local condition='(^|[^[:alnum:]_])(if|elif|while|until|!) |\|\||&&'
   if [[ $tutti_code ]]; then mapfile -t lines <<< "$tutti_code"; else mapfile -t lines < "$0"; fi
+  [[ ${lines[*]} =~ $reader ]] || return 0
+  tutti_watch='set -T; trap "{ tutti_on_command \$LINENO \"\$_\"; } 2> /dev/null" DEBUG'
   for at in "${!lines[@]}"; do
-    text+=" ${lines[at]%\\}"
-    [[ ${lines[at]} != *[\|\\] ]] || continue
-    if [[ $text =~ \|[[:space:]]*(head|read|sed|awk|[efz]?grep) ]]; then
-      tutti_watch='set -T; trap "{ tutti_on_command \$LINENO \"\$_\"; } 2> /dev/null" DEBUG'
-      [[ $text =~ $condition ]] &&
-        for ((; first <= at; first++)); do tutti_tested[first + 1]=${text//[[:space:]]/}; done
+    text+=" ${lines[at]}"
+    case ${lines[at]: -1} in \\) text=${text%?}; continue ;; \|) continue ;; esac
+    if [[ $text == *\|* && $text =~ $reader && $text =~ $condition ]]; then
+      read -ra words <<< "$text"
+      printf -v text %s "${words[@]}"
+      for ((; first <= at; first++)); do tutti_tested[first + 1]=$text; done
     fi
     text= first=$((at + 1))
   done
 }
 tutti_on_command() {
-  if [[ $BASH_COMMAND == $tutti_quiet ]] || [[ ${tutti_tested[$1]-} &&
-    ( $tutti_is_plain || $BASH_COMMAND == $tutti_early ) &&
+  local tutti_reader=
+  case $BASH_COMMAND in grep* | [efz]grep* | head* | read* | sed* | awk*) tutti_reader=$BASH_COMMAND; esac
+  if [[ $tutti_reader == $tutti_quiet ]] || [[ ${tutti_tested[$1]-} &&
+    ( $tutti_is_plain || $tutti_reader == $tutti_early ) &&
     ${tutti_tested[$1]} == *[!\|]\|"${BASH_COMMAND//[[:space:]]/}"* ]]; then
     [[ ! -o pipefail ]] || { tutti_is_plain=1; set +o pipefail; }
   elif [[ $tutti_is_plain ]]; then
