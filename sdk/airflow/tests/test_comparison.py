@@ -5,9 +5,18 @@ import oracle
 import pytest
 import rule_graphs
 from airflow_harness import WITHOUT_TRIGGERS, compare, differences, make_folder, tutti
+from harness import Node
 
 EXAMPLES = ["example_nested_branch_dag.py", "example_setup_teardown.py", "example_xcom.py"]
 FILES = [*EXAMPLES, "values.py", "mapping.py", "rule_sample.py"]
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    """The shared node may have the warm parents of other test files."""
+    started = Node(tmp_path_factory.mktemp("node"), "--process-slots", 1, "--shards", 2)
+    yield started
+    started.stop()
 
 
 @pytest.fixture(scope="module")
