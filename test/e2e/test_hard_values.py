@@ -150,7 +150,7 @@ def test_the_type_of_a_json_step_names_a_template_only_with_a_version(node):
     template = {
         "job_type": "purge",
         "step_type": "Shell",
-        "params": {"script": {"literal": "true $a"}, "got_price": TYPED["password"]},
+        "params": {"script": {"literal": "true '$a'"}, "got_price": TYPED["password"]},
     }
     node.ok(
         "POST",
