@@ -18,12 +18,15 @@ namespace {
 /// A schedule whose dates are all in the past is valid, because backfills use it.
 void add_impossible_schedules(const std::vector<model::time_trigger>& triggers,
                               std::vector<std::string>& errors) {
+  // A search covers 100 years, but an expression can name the years 1970 to 2099.
+  constexpr std::int64_t year_2026_ms = 1'767'225'600'000;
   for (std::size_t at = 0; at < triggers.size() && at < dsl::hint_limit; ++at) {
     const auto& expression = triggers[at].cron;
     auto trigger = cron::trigger_of(triggers[at]);
     trigger.business_days = nullptr;
     if (const auto times = cron::make_schedule(trigger, {}, 0);
-        expression && times && !times->unbounded().next(0))
+        expression && times && !times->unbounded().next(0)
+        && !times->unbounded().next(year_2026_ms))
       errors.push_back("workflow.timeTriggers[" + std::to_string(at)
                        + "] never fires: no date matches [" + *expression + "]");
   }
