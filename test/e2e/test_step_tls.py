@@ -107,5 +107,8 @@ def test_a_wildcard_certificate_works_and_the_node_warns_of_its_limits(start, tm
     node = start()
     assert "step-server-not-certified" in node.log.read_text()
     assert "step-ca-unknown" in node.log.read_text()
-    push(node, "tutti whoami && TUTTI_TLS_SERVER_NAME= tutti whoami 2>&1 | grep step-server")
+    push(
+        node,
+        "tutti whoami; { TUTTI_TLS_SERVER_NAME= tutti whoami 2>&1 || true; } | grep step-server",
+    )
     admin(node, "run", "w")
