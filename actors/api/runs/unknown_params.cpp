@@ -31,6 +31,11 @@ std::optional<model::workflow> readable_definition(const api_deps& deps, const s
   return std::move(*definition);
 }
 
+bool is_airflow_dag(const api_deps& deps, const std::string& id) {
+  const auto definition = readable_definition(deps, id, "default");
+  return definition && definition->params && definition->params->contains("airflow_dag");
+}
+
 /// The params that the operator or the workflow's `access_control` adds to the declared ones.
 void add_configured_param_names(const api_deps& deps, const std::string& id, param_names& names) {
   if (const auto& defaults = deps.engine_options->default_params)
@@ -118,6 +123,9 @@ status check_restart_param_names(const api_deps& deps, const request& req,
   const auto& config = point.order.restart;
   const auto view = TUTTI_TRY(engine::views::read_run(deps.rows, target));
   const auto id = TUTTI_TRY(pushed_workflow_id(deps, target.workflow_id));
+  // A mapped task of a DAG takes any name too, which the body of its loop does not show.
+  if (id != target.workflow_id && is_airflow_dag(deps, id))
+    return unit{};
   const auto& version = point.order.version;
   const auto other = version ? readable_definition(deps, id, version->name) : std::nullopt;
   const auto& definition = other ? *other : view.run->workflow->workflow;
