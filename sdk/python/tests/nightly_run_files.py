@@ -6,7 +6,7 @@ import pytest
 from harness import PATIENCE, Cluster
 from isolation_harness import need_namespaces
 from login_harness import LoginNode
-from test_run_files import STEPS, warnings_of
+from test_run_files import STEPS
 
 import tutti
 
@@ -14,20 +14,20 @@ SOURCE = (
     STEPS
     + """
 @tutti.step
-def large():
-    Path("large").write_bytes(bytes(5 << 20))
+def large(size: int):
+    Path("large").write_text("x" * size)
     (Path(__file__).parent / "beside").write_text("b")
 @tutti.workflow(dynamic=True)
 def child(name: str):
     write(name, Path("f").read_text())
-def main(names: list[str]):
+def main(names: list[str], size: int = 1):
     for name in names:
         write.options(cache=True)("f", name, "a")
     read.options(sandbox={"network": False})()
     for name in tutti.each(names):
         child(name)
     tutti.shell("cmp a f", retries=0)()
-    large()
+    large(size)
     return read("a", "g", "large", "beside")
 """
 )
@@ -54,5 +54,6 @@ def test_files_reach_the_steps_on_other_members(project, tmp_path):
             bob.start(workflow.id, names=["a"], tutti_start_files="|")
         for starter in (bob, client):
             run = starter.start(workflow.id, names=list("abcdeg"))
-            assert run.result(3 * PATIENCE) == "abcdeg abcdeg - b"
-            assert "get large, because the size exceeds" in warnings_of(run)
+            assert run.result(3 * PATIENCE) == "abcdeg abcdeg x b"
+        with pytest.raises(tutti.RunFailed, match="get large, because the size exceeds"):
+            client.start(workflow.id, names=["a"], size=5 << 20).result(3 * PATIENCE)
