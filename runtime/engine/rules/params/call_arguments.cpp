@@ -22,13 +22,18 @@ bool callee_declares(const model::workflow& callee, const std::string& name) {
   return callee.params && callee.params->contains(name);
 }
 
+/// As in Airflow, a run of a DAG takes any key into its `conf`.
+bool callee_reads(const model::workflow& callee, const std::string& name) {
+  return callee_declares(callee, "airflow_dag") || reads_param(callee, name);
+}
+
 std::vector<argument_problem> problems_of_call(const model::workflow& callee,
                                                const model::param_map& arguments,
                                                const params::expression_evaluator* language) {
   auto problems = check_arguments(callee, arguments, language);
   std::erase_if(problems, [&](const auto& problem) {
     return problem.kind == argument_problem::kind_type::undeclared
-           && reads_param(callee, problem.name);
+           && callee_reads(callee, problem.name);
   });
   return problems;
 }
@@ -83,7 +88,7 @@ std::vector<std::string> call_argument_names(const model::step& call) {
 status check_call_argument_names(const model::workflow& callee,
                                  const std::vector<std::string>& arguments) {
   for (const auto& name : arguments)
-    if (!callee_declares(callee, name) && !reads_param(callee, name))
+    if (!callee_declares(callee, name) && !callee_reads(callee, name))
       return bad_request(
         fmt::format("In the call of [{}], {}. Correct the call, or declare the param.",
                     std::string_view{callee.id},
