@@ -55,6 +55,7 @@ def test_outside_git_a_shared_server_gets_only_the_named_files_of_airflows_direc
     write(
         root := tmp_path / "root", {"dags/a.py": source, "dags/a.sql": "", "include/key.json": ""}
     )
+    write(root, {"dags/tutti-airflow.toml": ""})
     node = start_shared_node(tmp_path)
     try:
         done = tutti(node, "push", root / "dags", code=None)

@@ -184,9 +184,8 @@ class Contents:
 
     def _select(self, directory: str, listed: ProjectFiles) -> ProjectFiles:
         home = str(self._folder.home)
-        named = Modules(
-            {*self._required, os.path.join(home, SETTINGS_FILE)}, [*self._listings, home], [home]
-        )
+        settings = {os.path.join(one, SETTINGS_FILE) for one in (home, self._folder.dags)}
+        named = Modules({*self._required, *settings}, [*self._listings, home], [home])
         return select_tracked(directory, listed, None if is_local_push() else self._tracking, named)
 
     def _select_directories(self) -> list[ProjectFiles]:
