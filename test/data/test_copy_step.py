@@ -161,7 +161,8 @@ def test_a_target_is_a_file_of_the_run_and_a_bad_cell_is_final(node, tmp_path):
         workflow(
             "copy-chain",
             f"id: a, copy: {{from: {{path: {tmp_path}/in.csv}}, to: {{path: 'out/${{workflow_id}}.parquet'}}, {names}}}",
-            "id: b, input_files: {in.parquet: a/out/copy-chain.parquet}, copy: {from: {path: in.parquet}, preview: true}",
+            "id: b, input_files: {in.parquet: a/out/copy-chain.parquet}, "
+            "copy: {from: {path: in.parquet}, to: {path: unwritten.csv}, preview: true}",
             "id: c, retry: {errors: 2}, input_files: {in.parquet: a/out/copy-chain.parquet}, "
             "copy: {from: {path: in.parquet}, to: {path: out.csv}, columns: {id: integer}}",
         ),

@@ -403,7 +403,12 @@ std::vector<param_spec> entries() {
 std::string run_file_target(const step& definition, const param_map& params) {
   if (definition.type != copy_id || params.contains("working_dir"))
     return {};
-  const auto target = map_entry(map_entry(params, "copy"), "to");
+  const auto settings = map_entry(params, "copy");
+  // A preview writes nothing, and a missing output file would fail it.
+  const auto* preview = known_value(settings.find("preview"));
+  if (const auto* is_preview = preview ? preview->as<bool>() : nullptr; is_preview && *is_preview)
+    return {};
+  const auto target = map_entry(settings, "to");
   if (target.contains("connection") || !target.contains("path"))
     return {};
   // Before evaluation, an expression can stand for any path.
