@@ -28,10 +28,10 @@ test('failures come first, with their total, and one restarts with another value
   page,
   node,
 }) => {
+  // The error is only an exit code, so each workflow is a cause of its own.
+  const job = shell('#!/bin/sh\ntest $currency = EUR');
   for (let i = 0; i < 10; i++) {
-    await node.push(
-      workflow(`totals.w${i}`, shell('test $currency = EUR'), { params: { currency: 'XXX' } }),
-    );
+    await node.push(workflow(`totals.w${i}`, job, { params: { currency: 'XXX' } }));
     await node.run(`totals.w${i}`);
   }
   await page.goto('/?owner=totals');
