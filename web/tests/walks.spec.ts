@@ -111,6 +111,7 @@ test.describe('somebody who knows only the interface', () => {
     await expect(page.getByText('same as version 3')).toBeVisible();
     await page.goBack();
     await button(page, 'Restart failures with version 3').click();
+    await page.getByLabel('Keep the finished work of fit').check();
     await dialogButton(page, 'Restart').click();
     await expect(page.locator('.title')).toContainText('Succeeded');
     const { elements } = await node.get<{ elements: { workflow_run_id: number }[] }>(
