@@ -224,7 +224,7 @@ def terminate(state: Any, run_id: str) -> None:
 )
 @_with_state
 def resume(state: Any, run_id: str, latest: bool = False) -> None:
-    _deployment(state).run(run_id).restart(version="latest" if latest else None)
+    _deployment(state).restart(run_id, latest)
     state.echo(f"Restarted the run *{run_id}*.", bold=True)
 
 

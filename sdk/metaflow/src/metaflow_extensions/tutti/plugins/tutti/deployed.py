@@ -91,7 +91,7 @@ class TuttiTriggeredRun(TriggeredRun):  # type: ignore[misc]
 
     def resume(self, latest: bool = False) -> None:
         """Restarts a failed or stopped run from the tasks that did not succeed."""
-        self._deployment.run(self.name).restart(version="latest" if latest else None)
+        self._deployment.restart(self.name, latest)
 
 
 class TuttiDeployedFlow(DeployedFlow):  # type: ignore[misc]

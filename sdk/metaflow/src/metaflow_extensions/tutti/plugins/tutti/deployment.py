@@ -98,7 +98,8 @@ class Deployment:
                 f"The run *{run_id}* is still in progress. Terminate it before you resume it."
             )
         if step:
-            path = f"workflows/{self.workflow_id}/instances/{run.instance_id}/steps/{self._top_level_step(step)}/actions/restart"
+            repeated = self._top_level_step(step)
+            path = f"workflows/{self.workflow_id}/instances/{run.instance_id}/steps/{repeated}/actions/restart"
             self._client.request(
                 "POST",
                 path,
@@ -106,17 +107,36 @@ class Deployment:
                     "request_id": str(uuid.uuid4()),
                     "restart_policy": "RESTART_FROM_BEGINNING",
                     "version": "latest",
+                    "keep": self._kept_steps([repeated]),
                 },
             )
         elif status != "SUCCEEDED":
-            run.restart(version="latest")
+            self.restart(run_id, latest=True)
+
+    def restart(self, run_id: str, latest: bool) -> None:
+        """Repeats the tasks that did not succeed."""
+        if latest:
+            self.run(run_id).restart(version="latest", keep=self._kept_steps([]))
+        else:
+            self.run(run_id).restart()
+
+    def _latest_steps(self) -> list[dict[str, Any]]:
+        definition = self._client.get(f"workflows/{self.workflow_id}/versions/latest")["workflow"]
+        return [step for entry in definition["steps"] for step in entry.values()]
+
+    def _kept_steps(self, repeated: list[str]) -> list[str]:
+        """All steps except hooks, `repeated` and its downstream steps. As in Metaflow, new code
+        repeats no successful task.
+        """
+        steps = {step["id"]: step for step in self._latest_steps() if "runs_on" not in step}
+        pending = list(repeated)
+        while pending:
+            pending += steps.pop(pending.pop(), {}).get("transition", {}).get("successors", ())
+        return list(steps)
 
     def _top_level_step(self, name: str) -> str:
         """The ID of the step, or of the loop that starts with it."""
-        for entry in self._client.get(f"workflows/{self.workflow_id}/versions/latest")["workflow"][
-            "steps"
-        ]:
-            [step] = entry.values()
+        for step in self._latest_steps():
             if name == step["id"] or name == (inner := _step_ids(step))[0]:
                 return str(step["id"])
             if name in inner:
