@@ -74,8 +74,9 @@ public:
     check_programs();
     check_limit_keys();
     check_dag();
+    // Of a workflow in JSON, only the hooks come here, without the jobs and the deadline.
     if (const auto* hook = map_.find("on_late");
-        hook && !owner_.kind && !map_.find("due") && !map_.find("alerting"))
+        hook && !owner_.kind && map_.find("jobs") && !map_.find("due") && !map_.find("alerting"))
       reject(*hook, R"(this has no effect without a deadline, such as due: "11:00")");
     if (owner_.kind == model::step_kind::foreach)
       check_loop();
