@@ -83,7 +83,7 @@ def _named_scripts(source: str, module_file: str) -> Iterator[str]:
 
 def code_digest(function: Any) -> str:
     """Covers a function, and the user's functions, classes, globals and scripts that it names. Comments and positions do not count."""
-    parts = set()
+    parts: set[str] = set()
     for found in own_functions([function]):
         code = original(found.__code__)
         statement = (
