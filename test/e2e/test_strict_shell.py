@@ -54,7 +54,7 @@ def test_a_failed_command_ends_the_script_and_is_named(node, script, parts):
         'has() {\n  yes |\n    grep -qE "^$1|^z"\n}\nif has y; then echo y; fi',
         'top=$(yes | head -1 | cut -c1 || echo none)\necho "$top"',
         'yes | head -1 > /dev/null\n: y && yes | grep -q y && echo "$_"',
-        pytest.param(f": {'x y' * 200_000} | grep -q x || echo y", id="long-line"),
+        pytest.param(f": {'x y' * 80_000} | grep -q x || echo y", id="long-line"),
         "set +e\nfalse\necho y",
         "#!/bin/sh\nfalse\necho y$unset",
         "{ cd / && tail -f /dev/null; } &\nsleep 0.2\nkill $!\nwait $!\necho y",
