@@ -20,7 +20,11 @@ export function localScript(params: Params) {
   );
   const program =
     script === undefined
-      ? [(Array.isArray(command) ? command : [...DEFAULT_SHELL.split(' '), '-c', command]).map(quote).join(' ')]
+      ? [
+          (Array.isArray(command) ? command : [...DEFAULT_SHELL.split(' '), '-c', command])
+            .map(quote)
+            .join(' '),
+        ]
       : [
           `printf %s ${quote(script)} > "$TUTTI_FOLDER/script"`,
           `set -- ${quote(interpreter ?? /^#!\s*(.+)/.exec(valueText(script))?.[1] ?? DEFAULT_SHELL)}`,
